@@ -72,6 +72,7 @@ export type {
   RecoverOptions,
   Removal,
   RemovalOptions,
+  WitnessSetup,
   ServerTokens,
   Session,
   SessionEvent,

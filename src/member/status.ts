@@ -330,7 +330,10 @@ function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" |
     leader === null ? replicatedLog.appliedTerm > 0 : replicatedLog.appliedTerm === term
   if (run.hasStopped || !isCurrent) return {}
   const members = voting.presences().map((presence) => judgedByToken(options, presence))
-  const view: OutlookView = { self, config, members, state, handsOver: run.handsOver }
+  const strangers = options.peers
+    .list(state, config)
+    .flatMap(({ connected, id, lastSeen }) => (connected || lastSeen !== null ? [] : [id]))
+  const view: OutlookView = { self, config, members, state, handsOver: run.handsOver, strangers }
   const now = predictOutlookIfClosed(view)
   if (now === null) return {}
   const fromMs = now.cause === "command" ? whenOthersCarryOn(view, options) : null

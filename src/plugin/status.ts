@@ -3,10 +3,5 @@
 export { describeLogin, describeOutlook } from "../core/refresh/status/if-closed-texts.ts"
 export { devicesThatCanLogIn } from "../core/refresh/status/permissions.ts"
 export { ASK_USER_AFTER_MS } from "../core/standby/switch.ts"
-export {
-  describeStorageFailure,
-  describeStorageProblem,
-  describeStorageWarning,
-} from "../core/refresh/status/storage-texts.ts"
-export type { OutlookDescription } from "../core/refresh/status/if-closed-texts.ts"
 export { loginExpiresSoon } from "../core/refresh/status/status.ts"
+export { describeStorageWarning } from "../core/refresh/status/storage-texts.ts"

@@ -10,6 +10,7 @@ import { witnessRequest } from "../io/witness-storage/bucket-environment.ts"
 import { awaitLazyImport } from "../core/base/late.ts"
 import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
 import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
+import { advise, advisesStandbyLogin, afterWaiting } from "../core/refresh/status/advice.ts"
 import { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../core/refresh/status/permissions.ts"
 import type { TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
@@ -64,8 +65,10 @@ import type {
   ServerTokens,
   Session,
   Token,
+  WitnessSetup,
 } from "./types.ts"
 import { waitUntilCaughtUp } from "./wait-for-status.ts"
+import { waitForWitness } from "./witness-setup.ts"
 
 export interface SessionDependencies {
   readonly coordinator: Coordinator
@@ -166,11 +169,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const wantsStandby = options.standby === true
     const hasLogin = await this.#hasLogin(options)
     // Without a quorum, a device that is logged out can only log in for itself.
-    const { standby } = this.status()
-    const isAlone = wantsStandby && (standby === "possible" || standby === "needed")
+    const isAlone =
+      wantsStandby && !hasLogin && advisesStandbyLogin(advise(afterWaiting(this.status()))).now
     if (hasLogin) this.#reportKeptLogin(options)
     else if (!isAlone) await this.login({ ...options, standby: false })
-    if (wantsStandby && (isAlone || this.status().fallbackAdvice === "standby-login"))
+    if (wantsStandby && (isAlone || advisesStandbyLogin(advise(this.status())).inAdvance))
       await this.login({ ...options, tokens: undefined })
   }
 
@@ -336,8 +339,13 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     return this.#run("harden", { preview: options.preview ?? false })
   }
 
-  setWitnessStorage(url: string): Promise<void> {
-    return this.#run("witness-storage", witnessRequest(url))
+  async setWitnessStorage(url: string): Promise<WitnessSetup> {
+    const before = this.status()
+    await this.#run("witness-storage", witnessRequest(url))
+    const { signal } = this.#closing
+    return keepAliveDuring(waitForWitness(this, before, signal)).finally(() =>
+      signal.throwIfAborted(),
+    )
   }
 
   async invite(options: InviteOptions = {}): Promise<OpenInvitation> {

@@ -9,8 +9,8 @@ import {
   refusedError,
 } from "../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../core/oauth/targets.ts"
+import { advise, advisesStandbyLogin } from "../core/refresh/status/advice.ts"
 import { describeStage, reasonOf } from "../core/refresh/status/describe.ts"
-import { describeStorageFailure } from "../core/refresh/status/storage-texts.ts"
 import type { Reason } from "../core/refresh/status/texts.ts"
 import { permanentFailureOf } from "../core/refresh/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "./types.ts"
@@ -97,30 +97,34 @@ export function loginRequired(status: ClusterStatus): QuorateError {
 const TAKEOVER_HINT = "If the login was not used after its files were copied, call `takeOver()`."
 const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
 
+/** The error of a login that the cluster couldn't store. */
+export function loginNotCommitted(status: ClusterStatus): QuorateError {
+  const message = "too few devices can be reached to store a new login"
+  const { hint } = timedOut({ ...status, cause: "no_quorum", nextAttemptAt: null })
+  return retryableError("NO_QUORUM", message, hint)
+}
+
 export function timedOut(status: ClusterStatus): QuorateError {
   const { cause, stage } = status
   // The status may be older than the call, and still say `ready`.
   const now = stage === "ready" ? "refreshing" : stage
   const because = cause === null ? now : `${now}, ${cause}`
   const message = `no valid token was available in time (${because})`
-  const { action, detail } = describeStage({
-    ...status,
-    stage: "connecting",
-    standby: undefined,
-    storageWitness: undefined,
-  })
+  const waiting = { ...status, stage: "connecting" } as const
+  const { action, detail } = describeStage({ ...waiting, standby: undefined })
+  const advice = advise(waiting)
   const leftMs = (status.nextAttemptAt ?? 0) - Date.now()
   const next = leftMs < 1_000 ? null : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
   // If the login is about to stop, no later attempt brings a token either.
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
-  const takeover = status.restoredFrom === undefined ? null : TAKEOVER_HINT
-  const standby = status.standby === "possible" || status.standby === "needed" ? STANDBY_HINT : null
-  const storage = status.quorum ? null : describeStorageFailure(status)
-  const advice = [detail && `${detail}.`, storage, action, standby ?? login, takeover, next]
+  const mayTakeOver = advice.steps.some(({ type }) => type === "take-over-unused")
+  const takeover = mayTakeOver ? TAKEOVER_HINT : null
+  const standby = advisesStandbyLogin(advice).now ? STANDBY_HINT : null
+  const hint = [detail && `${detail}.`, action, standby ?? login, takeover, next]
     .filter((text) => text !== null)
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {
-    hint: advice === "" ? "see `status()`" : advice,
+    hint: hint === "" ? "see `status()`" : hint,
     statusCause: status.cause ?? undefined,
   })
 }

@@ -6,10 +6,10 @@ import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import { mayCommit } from "../../src/session/process/commit-kept.ts"
-import { timedOut } from "../../src/session/token-errors.ts"
+import { loginNotCommitted, timedOut } from "../../src/session/token-errors.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
 
-const VOTER = { role: "voter", capability: "full", generation: 1, lastSeen: null } as const
+const VOTER = { role: "voter", capability: "full", generation: 1, lastSeen: 1 } as const
 const AWAY = { ...VOTER, connected: false, self: false }
 const WITHOUT_STORAGE: ClusterStatus = {
   ...INITIAL_CLUSTER_STATUS,
@@ -30,10 +30,23 @@ test("a timeout names the problem of the storage witness, if that costs the quor
 test("the banner names the problem of the storage witness, and has no button", () => {
   expect(describeStage({ ...WITHOUT_STORAGE, storageWitness: "unreachable" })).toEqual({
     silent: false,
-    title: "This device can't use the storage witness",
-    detail: "the storage doesn't respond",
-    action: "To continue, check the network and the URL.",
+    title: "The storage witness can't be used",
+    detail: "this device can't use the storage witness: the storage doesn't respond",
+    action: "Check the network and the URL.",
   })
+})
+
+test("a timeout and a failed login quote the storage, and suggest no standby login", () => {
+  const status = {
+    ...WITHOUT_STORAGE,
+    storageWitnessDetail: "key expired",
+    standby: "needed",
+  } as const
+
+  for (const { hint } of [timedOut(status), loginNotCommitted(status)]) {
+    expect(hint).toContain("the storage denies access (key expired)")
+    expect(hint).not.toContain("standby")
+  }
 })
 
 test("the committer soon leaves the primary role to a program that has the credentials", () => {

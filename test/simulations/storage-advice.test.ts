@@ -3,6 +3,7 @@
 import { expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { advise } from "../../src/core/refresh/status/advice.ts"
 import { describeStage } from "../../src/core/refresh/status/describe.ts"
 import { Apart } from "./storage-household.ts"
 
@@ -17,6 +18,84 @@ test("an outage of the storage is named, and no standby login is offered", async
 
   expect(desk.status().standby).toBeUndefined()
   const banner = describeStage(desk.status())
-  expect(banner.detail).toBe("the storage doesn't respond")
+  expect(banner.detail).toContain("the storage doesn't respond")
   expect(banner.button).toBeUndefined()
+})
+
+test("a device that sleeps during a refresh is named by the other one", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop } = apart
+  await home.runFor(2 * HOUR_MS)
+  await apart.on(laptop)
+  const { refreshes } = home.world.server.counts
+  laptop.application.session.getToken().catch(() => {})
+  while (home.world.server.counts.refreshes === refreshes) await home.runFor(10)
+  apart.off(laptop)
+  await apart.on(desk)
+
+  expect(await apart.getsToken(desk)).toBe(false)
+
+  expect(describeStage(desk.status())).toMatchObject({
+    detail: expect.stringContaining("went to sleep or offline during a refresh"),
+    action: "Open m1.",
+  })
+})
+
+test("a restored device is told that only a meeting helps", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop } = apart
+  await apart.visits(desk, laptop)
+  const image = laptop.member.disk.image()
+  await apart.visits(laptop)
+  laptop.member.restore(image)
+  await home.runFor(2 * HOUR_MS)
+  await apart.on(laptop)
+
+  expect(await apart.getsToken(laptop)).toBe(false)
+
+  expect(describeStage(laptop.status()).action).toBe("Connect the devices once.")
+  expect(advise(laptop.status())).toMatchObject({
+    steps: [{ type: "open", devices: ["m0"] }, { type: "recover-lost" }],
+    precautions: [],
+  })
+})
+
+test("the storage witness is pending until it votes, and names the device that it waits for", async () => {
+  const apart = await Apart.paired({ isConfigured: false })
+  const { desk, laptop, storage } = apart
+  storage.isConfigured = (member) => member === laptop.member
+  await apart.meet()
+
+  expect(apart.votersOf(laptop)).toEqual(["m0"])
+  expect(laptop.status().storageWitness).toBe("pending")
+  expect(describeStage(laptop.status()).advice?.text).toContain("m0 needs its URL too")
+  expect(describeStage(desk.status()).advice?.text).toContain("its URL is missing here")
+
+  storage.isConfigured = () => true
+  apart.part()
+  await apart.meet()
+
+  for (const device of [desk, laptop]) {
+    expect(device.status().storageWitness).toBe("ok")
+    expect(describeStage(device.status()).advice).toBeUndefined()
+  }
+})
+
+test("a device that joins while a voter is off is told to meet it", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop } = apart
+  await apart.open(laptop)
+  const third = await home.invite(laptop, "full")
+
+  expect(advise(third.status()).precautions).toEqual([
+    { type: "meet", devices: ["m0"] },
+    { type: "stay-near", devices: ["m0", "m1"] },
+  ])
+  await home.runFor(15_000)
+  expect(third.status().ifClosed?.successors).toEqual([laptop.member.id])
+
+  await apart.meet()
+
+  expect(advise(third.status()).precautions.map(({ type }) => type)).toEqual(["stay-near"])
+  expect(third.status().ifClosed?.successors).toContain(desk.member.id)
 })

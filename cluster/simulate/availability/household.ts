@@ -87,15 +87,23 @@ export class Household {
     options.prepare?.(world)
     const first = await household.#add()
     await household.logIn(first)
-    for (const capability of options.invited) {
-      const member = world.arrive()
-      const newcomer = { ...member.newcomer, capability }
-      member.enter(await household.finish(first.application.shared.run("admit", { newcomer })))
-      await household.#add()
-      await household.runFor(3_000)
-    }
+    for (const capability of options.invited) await household.invite(first, capability)
     await household.runFor(60_000)
     return household
+  }
+
+  /** Adds a device, at the place of its inviter. */
+  async invite(inviter: Device, capability: Capability): Promise<Device> {
+    const member = this.world.arrive()
+    const newcomer = { ...member.newcomer, capability }
+    member.enter(await this.finish(inviter.application.shared.run("admit", { newcomer })))
+    const device = await this.#add()
+    if (device.place !== inviter.place) {
+      device.place = inviter.place
+      this.connect()
+    }
+    await this.runFor(3_000)
+    return device
   }
 
   async #add(): Promise<Device> {

@@ -137,6 +137,7 @@ const status = shape<Status>({
   standbyRisk: maybe(text),
   fallbackAdvice: maybe(text),
   storageWitness: maybe(text),
+  storageWitnessDetail: maybe(text),
   epoch: finite,
   generation: finite,
   suspects: listOf(text),
@@ -161,6 +162,7 @@ function statusInEvent(value: unknown): Status {
   const advice = {
     standbyRisk: from["standby_risk"],
     storageWitness: from["storage_witness"],
+    storageWitnessDetail: from["storage_witness_detail"],
     fallbackAdvice: from["fallback_advice"],
   }
   const times = { since, expiresAt, stopsAt }

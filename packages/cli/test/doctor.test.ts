@@ -115,7 +115,7 @@ test("`doctor` lists the devices, and says which are away or still lack the newe
   expect(membersCheck({ ...SETTLED, quorum: false })).toMatchObject({
     result: "warn",
     hint: expect.stringMatching(
-      /^too few are reachable for a quorum; start quorate on "desk": quorate up;.* quorate recover;/,
+      /^too few can be reached; start quorate on "desk": quorate up;.* quorate recover;/,
     ),
   })
 })

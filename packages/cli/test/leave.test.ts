@@ -1,14 +1,21 @@
 import { expect, test } from "vitest"
 
-import { agreeToLeave } from "../src/commands/repair/leave.ts"
+import { agreeToLeave, meetingText } from "../src/commands/repair/leave.ts"
 
 const MEMBERS = [{ name: "old" }, { name: "laptop", knowsOnly: "old.1" }, { name: "new" }]
+const CLUSTER = { members: MEMBERS }
 
 test("the user has to agree if a device leaves that is the only one an absent device knows", () => {
   const asked: string[] = []
 
-  agreeToLeave("new.1", MEMBERS, (text) => asked.push(text))
+  agreeToLeave("new.1", CLUSTER, (text) => asked.push(text))
   expect(asked).toEqual([])
-  agreeToLeave("old.1", MEMBERS, (text) => asked.push(text))
+  agreeToLeave("old.1", CLUSTER, (text) => asked.push(text))
   expect(asked).toEqual([expect.stringContaining('"laptop"')])
+})
+
+test("a storage witness doesn't replace that meeting", () => {
+  expect(meetingText("old.1", { ...CLUSTER, storageWitness: "ok" })).toContain(
+    "no tokens until it has met them",
+  )
 })

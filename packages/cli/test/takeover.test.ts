@@ -10,7 +10,7 @@ import { SETTLED } from "./samples.ts"
 
 function terminal(isTTY = true): Terminal & { readonly stdin: PassThrough; shown(): string } {
   const stdin = Object.assign(new PassThrough(), { isTTY })
-  const stderr = new PassThrough()
+  const stderr = Object.assign(new PassThrough(), { isTTY })
   return { stdin, stderr, shown: () => String(stderr.read() ?? "") }
 }
 
@@ -78,7 +78,9 @@ test("without a quorum, `takeover` warns against using the unreachable device be
 
   const text = costText({ type: "risky", because: "no_quorum", holder: null }, status)
 
-  expect(text).toMatch(/^The cluster has no quorum\. If "desk.* or is used before it has connected/)
+  expect(text).toMatch(
+    /^Too few devices can be reached\. If "desk.* or is used before it has connected/,
+  )
   expect(text).toContain("quorate login --standby")
   expect(costText({ type: "safe" }, status)).toContain("may get no new token until")
 })

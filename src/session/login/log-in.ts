@@ -3,7 +3,7 @@
  * device's standby login. `authorize.ts` asks the user.
  */
 
-import { isQuorateError, type QuorateError, retryableError } from "../../core/base/errors.ts"
+import { isQuorateError } from "../../core/base/errors.ts"
 import { omitUndefined } from "../../core/base/defined.ts"
 import { loginRequest, secondLoginParameters } from "../../core/oauth/login-request.ts"
 import type { RefreshParameterOptions } from "../../core/oauth/refresh-parameters.ts"
@@ -23,6 +23,7 @@ import {
   sharedLoginChanged,
   standbyScope,
 } from "../standby/matching.ts"
+import { loginNotCommitted } from "../token-errors.ts"
 import type { LoginOptions } from "../types.ts"
 import { requestedAccess, assertTargetsSupported } from "./given-tokens.ts"
 import { type AttemptDependencies, authorize } from "./authorize.ts"
@@ -63,7 +64,7 @@ export async function logIn(
   const { coordinator } = dependencies
   return authorize(options, dependencies, async (ended) => {
     if (!(await waitUntil(coordinator, ended, QUORUM_MS, isReady).catch(() => false)))
-      throw noQuorum(coordinator.status())
+      throw loginNotCommitted(coordinator.status())
     dependencies.refuse()
     throwIfForbiddenHere("log in", coordinator.status().members)
     const provider = dependencies.provider()
@@ -149,7 +150,7 @@ async function giveToCluster(
 ): Promise<CurrentToken> {
   for (;;) {
     const hasQuorum = waitUntil(coordinator, ended, Infinity, ({ quorum }) => quorum)
-    if (!(await hasQuorum.catch(() => false))) throw noQuorum(coordinator.status())
+    if (!(await hasQuorum.catch(() => false))) throw loginNotCommitted(coordinator.status())
     try {
       return await store(login, policy)
     } catch (error) {
@@ -183,14 +184,4 @@ function withOwnScope(options: LoginOptions, { settings }: KnownProvider): Refre
   const { refreshParameters, scope } = options
   const isRepeated = scope !== undefined && serverOfSettings(settings)?.repeatsScope !== undefined
   return isRepeated ? { ...options, refreshParameters: { scope, ...refreshParameters } } : options
-}
-
-function noQuorum({ standby }: ClusterStatus): QuorateError {
-  const message = "the cluster has no quorum, so it can't commit a new login"
-  const hint =
-    "start more of its devices, then log in again. `status()` " +
-    "lists them, and says what to do if they are lost"
-  const alone = ". To continue on this device alone, call `login({ standby: true })`"
-  const isOffered = standby === "possible" || standby === "needed"
-  return retryableError("NO_QUORUM", message, isOffered ? hint + alone : hint)
 }

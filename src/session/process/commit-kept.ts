@@ -9,7 +9,6 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import type { KeyLocation } from "../../core/base/key-location.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
-import { describeStorageFailure } from "../../core/refresh/status/storage-texts.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import { openKey } from "../profile/settings.ts"
@@ -57,6 +56,7 @@ export function mayCommit(status: ClusterStatus, ageMs: number): boolean {
   if (ageMs >= LIFE_MS || CAUSES_WHEN_STOPPED.includes(status.cause)) return false
   // This process doesn't get the application's environment, which may have the storage's
   // credentials. The application couldn't use them while it is an IPC client of this process.
-  const lacksStorage = !status.quorum && describeStorageFailure(status) !== null
+  const { quorum, storageWitness = "ok" } = status
+  const lacksStorage = !quorum && storageWitness !== "ok" && storageWitness !== "pending"
   return !lacksStorage || ageMs < FIND_DEVICE_MS || isAnotherConnected(status)
 }

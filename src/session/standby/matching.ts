@@ -99,7 +99,7 @@ export function revokesGrantsSeparately(settings: ProviderSettings | null): bool
   return settings !== null && serverOfSettings(settings)?.endsOneLogin === true
 }
 
-const USE_WITNESS = "open another device, or add an always-on witness to keep the quorum"
+const USE_WITNESS = "open another device, and add a storage witness so that each works alone"
 
 /** @throws QuorateError `LOGIN_FAILED` if a standby login is known to revoke the shared one. */
 export function assertSecondLoginAllowed(known: KnownServer | null): void {

@@ -3,7 +3,7 @@
 import { omitUndefined } from "../../core/base/defined.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
-import { adviseFallback } from "../../core/standby/advice.ts"
+import { advise, allowsStandbyLogin } from "../../core/refresh/status/advice.ts"
 import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
 import { assessStandbyRisk, type StandbyAssessment } from "../../core/standby/second-login.ts"
 import { decideLoginSwitch, type Decision, type StandbyFacts } from "../../core/standby/switch.ts"
@@ -51,9 +51,9 @@ export class Observer {
     const { demands, selector } = this.#parts
     const cluster = clusterFacts(status)
     const waitedMs = demands.waitedMs()
-    // The user may have chosen the storage witness because a second login would revoke the first.
-    const isSafe = status.storageWitness === undefined && this.#verdict(status).singleGrant !== true
-    const isPossible = isEnabled && status.epoch > 0 && isSafe
+    const { storageWitness } = status
+    const isAllowed = allowsStandbyLogin({ storageWitness, ...this.#verdict(status) })
+    const isPossible = isEnabled && status.epoch > 0 && isAllowed
     return decideLoginSwitch(selection?.standby == null ? "shared" : "standby", {
       cluster,
       noQuorumMs: this.#noQuorumSince && clock.nowMs() - this.#noQuorumSince.nowMs,
@@ -118,15 +118,14 @@ export class Observer {
   #advice(status: ClusterStatus): Partial<ClusterStatus> {
     const { isEnabled, shared } = this.#options
     const verdict = this.#verdict(status)
-    const fallbackAdvice = adviseFallback({
-      ...verdict,
-      members: status.members,
-      policy: shared.provider()?.replayPolicy.type ?? null,
-      isEnabled,
-      hasLogin: shared.token() !== null && status.stage !== "relogin",
-      hasStandby:
-        ["ready", "active"].includes(status.standby ?? "") || this.#parts.standby.isOpening(status),
-    })
-    return { ...verdict, ...(fallbackAdvice !== null && { fallbackAdvice }) }
+    const hasLogin = shared.token() !== null && status.stage !== "relogin"
+    const hasStandby =
+      ["ready", "active"].includes(status.standby ?? "") || this.#parts.standby.isOpening(status)
+    // At such a server every device refreshes the shared login by itself.
+    const isMultiUse = shared.provider()?.replayPolicy.type === "multi-use"
+    const lacksFallback = isEnabled && hasLogin && !hasStandby && !isMultiUse
+    const [first] = advise({ ...status, ...verdict }, { lacksFallback }).precautions
+    if (first?.type !== "add-fallback") return verdict
+    return { ...verdict, fallbackAdvice: first.allowsStandby ? "standby-login" : "witness" }
   }
 }

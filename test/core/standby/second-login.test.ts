@@ -1,7 +1,6 @@
 import { expect, test } from "vitest"
 
 import { findServer } from "../../../src/core/oauth/servers/find.ts"
-import { adviseFallback, type AdviceFacts } from "../../../src/core/standby/advice.ts"
 import type { LoginSpan } from "../../../src/core/standby/login-history.ts"
 import {
   inferSecondLoginFinding,
@@ -57,26 +56,4 @@ test.each([
   ["login.example", "single", 2, { singleGrant: true }],
 ] as const)("verdict at %s, finding %s, %i devices", (host, finding, devices, verdict) => {
   expect(assessStandbyRisk(findServer(`https://${host}`), finding, devices)).toEqual(verdict)
-})
-
-const SELF = { self: true, capability: "full", role: "voter" } as const
-const PEER = { self: false, capability: "full", role: "learner" } as const
-
-// oxfmt-ignore
-test.each<[string, Partial<AdviceFacts>, string | null]>([
-  ["one of two devices", {}, "standby-login"],
-  ["a server where it depends on a setting", { standbyRisk: "setting" }, "standby-login"],
-  ["a single grant", { singleGrant: true }, "witness"],
-  ["a suspected single grant", { standbyRisk: "suspected" }, "witness"],
-  ["the only device", { members: [SELF] }, null],
-  ["the only voter beside a reader", { members: [SELF, { ...PEER, capability: "owner-only" }] }, null],
-  ["a reader", { members: [{ ...SELF, capability: "owner-only" }, PEER] }, null],
-  ["a cluster with a witness", { members: [SELF, PEER, { ...PEER, capability: "witness" }] }, null],
-  ["a server that tolerates reuse", { policy: "multi-use" }, null],
-  ["a device with a standby login", { hasStandby: true }, null],
-  ["a device without a login", { hasLogin: false }, null],
-  ["a disabled fallback", { isEnabled: false }, null],
-])("advice for %s", (_, changes, advice) => {
-  const facts = { policy: "strict", isEnabled: true, hasLogin: true, hasStandby: false } as const
-  expect(adviseFallback({ ...facts, members: [SELF, PEER], ...changes })).toBe(advice)
 })

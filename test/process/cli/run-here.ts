@@ -28,16 +28,19 @@ export interface RunningHere {
 
 /**
  * What the command reads. A string is all of stdin. With functions, the command has a terminal, and
- * each function answers one question. Its stdout goes to a pipe, unless `isStdoutTerminal` is set.
+ * each function answers one question. See also {@link redirecting}.
  */
-export type Input = string | (readonly Answer[] & { readonly isStdoutTerminal?: boolean })
+export type Input = string | (readonly Answer[] & { readonly redirected?: "stderr" | "stdout" })
 
 type Answer = () => string | Promise<string>
 
-/** Answers for a command that also prints its result to the terminal. */
-export function atTerminal(...answers: readonly Answer[]): Input {
-  return Object.assign([...answers], { isStdoutTerminal: true })
+/** A terminal at which no answer comes, and from which one output is redirected. */
+export function redirecting(redirected: "stderr" | "stdout"): Input {
+  return Object.assign([], { redirected })
 }
+
+/** So wide that no line is wrapped. */
+const TERMINAL = { isTTY: true, columns: 10_000 }
 
 let last: Promise<unknown> = Promise.resolve()
 
@@ -69,7 +72,9 @@ async function run(
 ): Promise<CommandResult> {
   const stdin = typeof input === "string" ? new PassThrough() : terminalOf(input, stderr)
   if (typeof input === "string") stdin.end(input)
-  else if (input.isStdoutTerminal === true) Object.assign(stdout, { isTTY: true })
+  else
+    for (const [name, stream] of Object.entries({ stdout, stderr }))
+      if (name !== input.redirected) Object.assign(stream, TERMINAL)
   // Some commands start themselves again.
   const program = [process.execPath, programOf("packages/cli/src/entry.ts")]
   const restore = replaced({ argv: program, env: environment, stdin, stdout, stderr })

@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs"
+import { writeFileSync, existsSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest"
 import { invitedLaptop } from "./devices.ts"
 import { visit } from "./person.ts"
 import { lab } from "./quorate.ts"
-import { atTerminal } from "./run-here.ts"
+import { type Input, redirecting } from "./run-here.ts"
 
 test(
   "without a quorum `login` offers a standby login at a terminal",
@@ -75,12 +75,14 @@ test(
     const ticket = String((await one.json("invite")).value["ticket"])
 
     // The first question is whether to keep quorate running.
-    const joining = one.startHere([() => "n", () => ""], "join", ticket, ...laptop)
+    const joining = one.startHere([() => "n", () => "", () => "y"], "join", ticket, ...laptop)
     await visit(await joining.printsNote(/or open (\S+)/))
 
     expect(await joining.ended).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/standby login now\? \[Y\/n\][^]*has a standby login now/),
+      stderr: expect.stringMatching(
+        /storage witness[^]*standby login now\? \[y\/N\][^]*has a standby login now/,
+      ),
     })
     expect((await one.run("status", ...laptop)).stdout).not.toContain("--standby")
     expect((await one.run("status")).stdout).toContain("quorate login --standby")
@@ -98,7 +100,7 @@ test("without a terminal `join` only advises a standby login", { tags: "long" },
 
   expect(joined).toMatchObject({
     code: 0,
-    stderr: expect.stringContaining("To create one: quorate login --standby"),
+    stderr: expect.stringContaining("Run `quorate witness URL`, or `quorate login --standby`"),
   })
 })
 
@@ -108,18 +110,18 @@ test("`invite` offers a standby login once the device has joined", { tags: "long
   const no = (): string => "n"
 
   // The first question is whether to keep quorate running.
-  const inviting = one.startHere(atTerminal(no, no), "invite")
+  const inviting = one.startHere([no, () => "", no], "invite")
   const [ticket] = await inviting.prints(/QUORATE1\w+/)
   await one.start("join", ticket, "--profile", join(one.directory, "laptop")).ended
 
   expect(await inviting.ended).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/joined[^]*now\? \[Y\/n\][^]*later: quorate login --standby/),
+    stderr: expect.stringMatching(/joined[^]*now\? \[y\/N\][^]*asked again: quorate up/),
   })
 })
 
 test.runIf(process.platform === "linux")(
-  "`up` offers a standby login, and `invite` names `up` if it doesn't wait for the device",
+  "`up` offers a standby login, and `invite` says what follows if it doesn't wait for the device",
   { tags: "long" },
   async () => {
     const one = await lab()
@@ -129,16 +131,40 @@ test.runIf(process.platform === "linux")(
     await one.start("run").prints(/started/)
     const laptop = ["--profile", join(one.directory, "laptop")]
     const invited = await one.run("invite")
-    expect(invited.stderr).toContain("to work without it: quorate up")
+    expect(invited.stderr).toContain("needs a way to work while the other is off")
     // The process that `up` leaves running is not a child of this one.
     onTestFinished(async () => void (await one.run("service", "uninstall", ...laptop)))
 
-    const joining = one.startHere([() => ""], "up", invited.stdout.trim(), ...laptop)
+    const joining = one.startHere([() => "", () => "y"], "up", invited.stdout.trim(), ...laptop)
     await visit(await joining.printsNote(/or open (\S+)/))
 
     expect(await joining.ended).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/now\? \[Y\/n\][^]*has a standby login now/),
+      stderr: expect.stringMatching(/now\? \[y\/N\][^]*has a standby login now/),
     })
+  },
+)
+
+test(
+  "`login` offers a fallback again after a logout, but only at a terminal",
+  { tags: "long" },
+  async () => {
+    const one = await lab()
+    await one.loggedIn()
+    await one.start("run").prints(/started/)
+    const ticket = String((await one.json("invite")).value["ticket"])
+    await one.run("join", ticket, "--profile", join(one.directory, "laptop"))
+    const logIn = async (input: Input): Promise<string> => {
+      const file = join(one.directory, "tokens.json")
+      writeFileSync(file, JSON.stringify(await one.server.mint()))
+      const { code, stderr } = await one.startHere(input, "login", "--import", file).ended
+      expect(code, stderr).toBe(0)
+      return stderr
+    }
+    await one.run("logout")
+
+    expect(await logIn([() => "", () => ""])).toMatch(/Its URL[^]*standby login now\?/)
+    for (const stream of ["stdout", "stderr"] as const)
+      expect(await logIn(redirecting(stream))).toContain("Run `quorate witness URL`")
   },
 )

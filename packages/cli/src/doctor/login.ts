@@ -4,24 +4,23 @@
  */
 
 import { HYBRID_MEMBERS_MAX, isStorageWitness } from "#admin/members"
+import { advise, afterWaiting } from "#admin/advice"
 import { describeStorageWarning } from "#plugin/status"
 import { describeStage } from "#api/describe"
 import type { ProfileFacts } from "#plugin/inspect"
 import type { ClusterStatus, MemberStatus } from "#api/types"
 import { releasedLoginText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"
-import { fallbackAdviceOf } from "../terminal/fallback-advice.ts"
 import {
   isOnStandby,
   localNetworkText,
   loginEndText,
   lostScopeText,
-  storageWitnessProblemText,
   deviceRejectedText,
   updateAdviceText,
 } from "../terminal/status-text.ts"
 import { durationText } from "../terminal/text.ts"
-import { stepsWithoutQuorum } from "../terminal/next-steps.ts"
+import { nextSteps, precautionsOf } from "../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../with-session.ts"
 import { type Check, check, failedCheckFromError } from "./check.ts"
 
@@ -85,7 +84,7 @@ const NO_TARGETS =
 
 export function loginCheck(status: ClusterStatus): Check {
   const { cause, lostScope, stage } = status
-  const { action, detail: reason, silent, title } = describeStage(status)
+  const { detail: reason, silent, title } = describeStage(status)
   const detail = isOnStandby(status) ? "using the standby login" : reason
   const end = loginEndText(status)
   const text = [detail === null ? title : `${title}: ${detail}`, end].filter(Boolean).join("; ")
@@ -94,19 +93,24 @@ export function loginCheck(status: ClusterStatus): Check {
       ? check("ok", "login", text)
       : check("warn", "login", `${text}; ${lostScopeText(lostScope)}`, NO_TARGETS)
   const isFault = stage === "relogin" && !CAUSES_WITHOUT_LOGIN.includes(cause)
-  return check(isFault ? "fault" : "warn", "login", text, action)
+  return check(
+    isFault ? "fault" : "warn",
+    "login",
+    text,
+    nextSteps(status, true).join("; or ") || null,
+  )
 }
 
 export function fallbackCheck(status: ClusterStatus): readonly Check[] {
-  const advice = fallbackAdviceOf(status)
-  return advice === null ? [] : [check("warn", "fallback", advice.text, advice.step)]
+  if (status.storageWitness !== undefined) return []
+  return precautionsOf(status).map(({ command, text }) => check("warn", "fallback", text, command))
 }
 
 export function membersCheck(status: ClusterStatus): Check {
   const { generation, members, quorum } = status
   const detail = members.map((member) => memberText(member, generation)).join(", ")
   if (!quorum) {
-    const hint = ["too few are reachable for a quorum", ...stepsWithoutQuorum(status)].join("; ")
+    const hint = ["too few can be reached", ...nextSteps(afterWaiting(status))].join("; ")
     return check("warn", "members", detail, hint)
   }
   const isLate = members.some(
@@ -119,12 +123,18 @@ export function membersCheck(status: ClusterStatus): Check {
 
 export function storageCheck(status: ClusterStatus): readonly Check[] {
   if (status.storageWitness === undefined) return []
-  const problem = storageWitnessProblemText(status)
-  const warning = problem === null ? describeStorageWarning(status) : null
+  const waiting = afterWaiting(status)
+  if (advise(waiting).storageProblem !== null) {
+    const [step = null] = nextSteps(waiting)
+    return [check("warn", "storage_witness", describeStage(waiting).detail ?? "", step)]
+  }
+  const warning = status.storageWitness === "ok" ? describeStorageWarning(status) : null
   if (warning !== null) return [check("warn", "storage_witness", ...warning)]
-  return problem === null
+  const [first] = precautionsOf(status)
+  if (first !== undefined) return [check("warn", "storage_witness", first.text, first.command)]
+  return status.storageWitness === "ok"
     ? [check("ok", "storage_witness", "this device can use it")]
-    : [check("warn", "storage_witness", "this device can't use it", problem)]
+    : [check("warn", "storage_witness", "this device doesn't use it at present")]
 }
 
 export function localNetworkCheck(status: ClusterStatus): readonly Check[] {

@@ -14,12 +14,20 @@ import { wrapTerminalText } from "./text.ts"
 
 export interface Terminal {
   readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean }
-  readonly stderr: NodeJS.WritableStream & { readonly columns?: number }
+  readonly stderr: NodeJS.WritableStream & { readonly columns?: number; readonly isTTY?: boolean }
 }
 
-/** False in scripts: without a terminal, or with `--json`. */
+/** True if the user would see a question and could answer it. Questions go to stderr. */
+export function isInteractive({ stderr, stdin }: Terminal = process): boolean {
+  return stdin.isTTY === true && stderr.isTTY === true
+}
+
+/**
+ * True if the user may be asked a question that the command doesn't need. False with `--json`, and
+ * if any stream is redirected, because a script or the next command of a pipe may be running.
+ */
 export function canAsk({ json }: Context["output"]): boolean {
-  return !json && process.stdin.isTTY === true
+  return !json && isInteractive() && process.stdout.isTTY === true
 }
 
 /**
@@ -32,7 +40,7 @@ export async function confirmed(
   /** Whether Enter alone means yes. Only for things that are easy to undo. */
   isUsual = false,
 ): Promise<boolean> {
-  if (terminal.stdin.isTTY !== true) {
+  if (!isInteractive(terminal)) {
     throw cliUsageError(
       `--yes is needed, because there is no interactive terminal. ${question.split("\n")[0] ?? ""}`,
       HINT,
@@ -138,6 +146,10 @@ async function asked(
   isSecret = false,
 ): Promise<string | null> {
   signal.throwIfAborted()
+  if (stdin.isTTY === true && stderr.isTTY !== true)
+    throw cliUsageError(
+      `a question needs an interactive terminal: ${question.split("\n")[0] ?? ""}`,
+    )
   const lines = createInterface(
     // `terminal` turns off the terminal's line editing: macOS would cut a line after 1,024
     // characters, and a ticket with many addresses is longer.

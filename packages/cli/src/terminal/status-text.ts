@@ -8,15 +8,14 @@ import { sanitizeLine } from "#base/errors"
 import {
   describeLogin,
   describeOutlook,
-  describeStorageProblem,
+  describeStorageWarning,
   loginExpiresSoon,
-  type OutlookDescription,
 } from "#plugin/status"
+import { advise } from "#admin/advice"
 import { describeStage } from "#api/describe"
 import type { ClusterStatus, MemberStatus, Stage } from "#api/types"
 import type { TextStyle } from "./output.ts"
-import { fallbackLines } from "./fallback-advice.ts"
-import { nextSteps } from "./next-steps.ts"
+import { nextSteps, precautionLines } from "./next-steps.ts"
 import {
   timeAgoText,
   timeFromNowText,
@@ -50,7 +49,6 @@ export interface StatusTextOptions {
 /** Shown if this host can't start a refresh worker process. */
 const INLINE = "none: if this profile's program is killed during a refresh, the login may be lost"
 
-const INVITE = "quorate invite --witness"
 /**
  * Devices find each other within this time after a start, in ms. Until then, advice about lost ones
  * would only frighten.
@@ -69,8 +67,10 @@ export function statusText(status: ClusterStatus, look: StatusTextOptions): stri
           (line, at) => (at === 0 ? `  ${paint("faint", label.padEnd(13))}` : indent) + line,
         ),
   )
-  const table = devicesText(status, { columns, nowMs, paint })
-  return [...statusHeaderLines(status, look), "", ...rows, "", table].join("\n")
+  // What a removed device knows about the others is out of date.
+  const table =
+    status.cause === "removed" ? [] : ["", devicesText(status, { columns, nowMs, paint })]
+  return [...statusHeaderLines(status, look), "", ...rows, ...table].join("\n")
 }
 
 /** Returns whose login it is, its state, and what happens if this device closes. */
@@ -81,8 +81,8 @@ export function statusHeaderLines(
   const { columns, nowMs, paint, self } = look
   const { silent, title } = describeStage(status)
   const time = (ms: number): string => untilText(ms, nowMs)
-  const outlook = describeOutlook(status, { language: "en", self, time })
-  const { closes } = outlook
+  const { closes, vanishes } = describeOutlook(status, { language: "en", self, time })
+  const next = isOnStandby(status) ? ON_STANDBY : closes
   const lines = (text: string): readonly string[] => wrapIntoLines(sanitizeLine(text), columns)
   const login = describeLogin(status, "en")
   const { stopsAt } = status
@@ -90,26 +90,21 @@ export function statusHeaderLines(
   const coloured = (text: string): string => paint(colour, text)
   // If the user has to do something, that comes first, and alone.
   const state =
-    silent && closes !== null && stopsAt === undefined
-      ? lines(`${title}. ${closes}`).map((line) => line.replace(title, coloured))
+    silent && next !== null && stopsAt === undefined
+      ? lines(`${title}. ${next}`).map((line) => line.replace(title, coloured))
       : lines(title).map(coloured)
-  const risk = silent && stopsAt === undefined ? riskOf(status, outlook) : []
+  const precautions = precautionLines(status)
+  const hasStandby = status.standby === "ready" || status.standby === "active"
+  const isCovered = hasStandby || precautions.length > 0 || vanishes === null
+  const risk = isCovered ? precautions : [vanishes]
   return [
     ...(login === null ? [] : lines(login).map((line) => paint("strong", line))),
     ...state,
-    ...risk.flatMap((text) => (text === null ? [] : lines(text))),
+    ...(silent && stopsAt === undefined ? risk.flatMap(lines) : []),
   ]
 }
 
-/** Returns what happens without another device, and what prevents that. */
-function riskOf(
-  status: ClusterStatus,
-  { caveat, remedy, vanishes }: OutlookDescription,
-): readonly (string | null)[] {
-  if (status.standby === "ready" || status.standby === "active") return []
-  const advice = fallbackLines(status)
-  return advice.length > 0 ? advice : [vanishes, remedy && `${remedy}: ${INVITE}`, caveat]
-}
+const ON_STANDBY = "This device uses its standby login, because it can't reach the others."
 
 /** True if the standby login makes up for devices that are unreachable. */
 export function isOnStandby({ cause, stage, standby }: ClusterStatus): boolean {
@@ -117,18 +112,11 @@ export function isOnStandby({ cause, stage, standby }: ClusterStatus): boolean {
   return standby === "active" && isCutOff && stage !== "connecting"
 }
 
-function standbyText({
-  members,
-  quorum,
-  singleGrant,
-  stage,
-  standby,
-}: ClusterStatus): string | null {
+function standbyText({ members, singleGrant, stage, standby }: ClusterStatus): string | null {
   if (stage === "relogin" && (standby === "active" || standby === "ready"))
     return "keeps this device working until you log in again"
-  if (standby === "active")
-    return `in use until the cluster ${quorum ? "can refresh the shared login" : "has a quorum"} again`
-  if (standby === "ready") return "ready for when the cluster has no quorum"
+  if (standby === "active") return "in use until the shared login can be refreshed again"
+  if (standby === "ready") return "ready for when this device can't reach the others"
   if (singleGrant !== true || members.length < 2) return null
   return "none, because the server allows only one login per account"
 }
@@ -140,7 +128,8 @@ function rowsOf(
   const { cause, courier: worker, distrusted, holder, lostScope, members } = status
   const { inDoubtSince, nextAttemptAt, outdated, since } = status
   const { detail, silent } = describeStage(status)
-  const isLooking = cause === "no_quorum" && nowMs - since < LOOKING_MS
+  const isLooking =
+    cause === "no_quorum" && advise(status).storageProblem === null && nowMs - since < LOOKING_MS
   // The row "standby" explains the missing quorum, and the user has nothing to do.
   const isCovered = isOnStandby(status)
   const [first = null, ...others] = isCovered ? [] : nextSteps(status, isLooking)
@@ -155,16 +144,24 @@ function rowsOf(
     ["next attempt", nextAttemptAt === null ? null : timeFromNowText(nextAttemptAt, nowMs) + by],
     [isWaiting ? "or now" : "what to do", first],
     ...others.map((step) => ["or", step] as const),
+    ...(first === null ? [] : precautionLines(status).map((text) => ["afterwards", text] as const)),
     ["since", silent ? null : timeAgoText(since, nowMs)],
     ["token", tokenRowText(status, nowMs)],
     ["login", loginEndText(status, nowMs)],
     ["standby", standbyText(status)],
-    ["storage", storageWitnessProblemText(status)],
+    [
+      "storage",
+      status.storageWitnessWarning === "synced_folder"
+        ? (describeStorageWarning(status)?.join("; ") ?? null)
+        : null,
+    ],
     ["lost", lostScope === undefined ? null : lostScopeText(lostScope)],
     ["not ended", pendingRevocationText(status)],
     [
       "refreshes",
-      holder === null || isWaiting || cause === "login_awaited" ? null : names([holder]),
+      holder === null || isWaiting || cause === "login_awaited" || cause === "removed"
+        ? null
+        : names([holder]),
     ],
     ["not followed", distrusted === undefined ? null : names(distrusted)],
     ...members.flatMap(({ name, turnedAway }) =>
@@ -179,18 +176,10 @@ function rowsOf(
   ]
 }
 
-/** Says why this device can't use the storage witness, and what to do. Null if it can. */
-export function storageWitnessProblemText({ storageWitness = "ok" }: ClusterStatus): string | null {
-  if (storageWitness === "ok") return null
-  const [cause, fix] = describeStorageProblem(storageWitness)
-  return `${cause}: ${storageWitness === "not_configured" ? "quorate witness URL" : fix}`
-}
-
 /** Returns one line for `run`, and for `status --watch` if the terminal can't redraw. */
 export function statusLine(status: ClusterStatus): string {
   const { detail, title } = describeStage(status)
-  if (isOnStandby(status))
-    return `${title} (${status.quorum ? "" : "no quorum, "}using the standby login)`
+  if (isOnStandby(status)) return `${title} (using the standby login)`
   return sanitizeLine(detail === null ? title : `${title} (${detail})`)
 }
 
@@ -269,7 +258,7 @@ interface DevicesLook {
   readonly columns: number
   readonly nowMs: number
   readonly paint: Painter
-  /** If absent, the table has no column with fingerprints. */
+  /** If absent, the table has no columns with Raft's roles and with fingerprints. */
   readonly fingerprintOf?: (id: string) => string
 }
 
@@ -290,7 +279,7 @@ export function devicesText(
     const isBehind = capability !== "witness" && generation !== null && generation < newest
     return isBehind ? "catching up" : "connected"
   }
-  const hasRoles = members.length > 1
+  const hasRoles = members.length > 1 && fingerprintOf !== undefined
   // An idle cluster replaces a leader that is gone only when it needs one.
   const roleOf = ({ connected, id, role }: MemberStatus): string =>
     id === leader && connected && quorum ? "leader" : role

@@ -59,6 +59,10 @@ function waitsFor(status: ClusterStatus): Reason | null {
   const refreshing = members.find(({ id }) => id === holder)
   // A restored device holds the lock only as a precaution, and has sent nothing.
   if (refreshing === undefined || cause === "restored") return null
+  if (!refreshing.connected)
+    return {
+      text: `waiting for ${quote(refreshing.name)}, which went to sleep or offline during a refresh`,
+    }
   if (!refreshing.self)
     return { text: `waiting for ${quote(refreshing.name)}, which is refreshing the token` }
   return cause === "in_doubt"

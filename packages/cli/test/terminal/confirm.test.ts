@@ -1,16 +1,17 @@
 import { PassThrough } from "node:stream"
+import { stripVTControlCharacters } from "node:util"
 
 import { expect, test } from "vitest"
 
 import type { Output } from "../../src/terminal/output.ts"
-import { confirmed, runWithConfirmation } from "../../src/terminal/confirm.ts"
+import { answered, askSecret, confirmed, runWithConfirmation } from "../../src/terminal/confirm.ts"
 
 test("after Ctrl-C at a question the user is told what has not been done", async () => {
   const notes: string[] = []
   const output = { note: (text: string) => void notes.push(text) } as Output
   const [controller, stdin] = [new AbortController(), new PassThrough()]
   const terminal = {
-    stderr: new PassThrough(),
+    stderr: Object.assign(new PassThrough(), { isTTY: true }),
     stdin: Object.assign(stdin, { isTTY: true }),
   }
 
@@ -29,11 +30,25 @@ test("after Ctrl-C at a question the user is told what has not been done", async
 
 test("Ctrl-D declines a question whose default is yes, and ends the line", async () => {
   const stdin = Object.assign(new PassThrough(), { isTTY: true })
-  const stderr = new PassThrough({ encoding: "utf8" })
+  const stderr = Object.assign(new PassThrough({ encoding: "utf8" }), { isTTY: true })
 
   const answer = confirmed("Go on?", new AbortController().signal, { stderr, stdin }, true)
   stdin.end()
 
   expect(await answer).toBe(false)
-  expect(stderr.read()).toBe("Go on? [Y/n] \n")
+  expect(stripVTControlCharacters(String(stderr.read()))).toBe("Go on? [Y/n] \n")
 })
+
+test.each([confirmed, answered, askSecret])(
+  "$name doesn't wait for an answer to a question that goes to a file",
+  async (ask) => {
+    const terminal = {
+      stdin: Object.assign(new PassThrough(), { isTTY: true }),
+      stderr: new PassThrough(),
+    }
+
+    await expect(ask("Go on?", new AbortController().signal, terminal)).rejects.toMatchObject({
+      code: "USAGE",
+    })
+  },
+)

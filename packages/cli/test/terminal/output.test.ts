@@ -66,7 +66,7 @@ test("the output of a command contains only text, line breaks and colours", asyn
   expect(await written(false, (output) => output.answer({}, said))).toBe(`${tamed}\n`)
   expect(await written(false, (output) => output.redraw(0, said))).toBe(`${tamed}\n`)
   expect(await written(false, (output) => output.note(said))).toBe(`quorate: ${tamed}\n`)
-  const stderr = new PassThrough()
+  const stderr = Object.assign(new PassThrough(), { isTTY: true })
   const stdin = Object.assign(new PassThrough().end("n\n"), { isTTY: true })
   await confirmed(said, new AbortController().signal, { stdin, stderr })
   expect(await text(stderr.end())).toContain(tamed)

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { fallbackLines } from "../../src/terminal/fallback-advice.ts"
+import { precautionLines } from "../../src/terminal/next-steps.ts"
 import { devicesText, statusLine, statusText } from "../../src/terminal/status-text.ts"
 import type { ClusterStatus } from "../../../../src/session/types.ts"
 import { SETTLED } from "../samples.ts"
@@ -13,6 +13,7 @@ const look = {
   self: "this laptop",
   columns: 80,
 }
+const DEVICES = { ...look, fingerprintOf: () => "7f05" }
 const LOGIN = { account: "ada@example.com", server: "https://login.example/tenant" }
 const [LAPTOP, DESK] = SETTLED.members
 const HERE = [LAPTOP!, { ...DESK!, connected: true, generation: 3, lastSeen: 1_690_000 }]
@@ -30,16 +31,13 @@ test("`status` begins with the account, the server, and which device would take 
     "ada@example.com at login.example",
     "Ready. If this laptop closes now, desk takes over.",
     "If this laptop loses power, tokens can't be refreshed until it is back.",
-    "A third device that both can always reach prevents that:",
-    "quorate invite --witness",
-    "If it is only reachable at home, a laptop can't refresh while it is away.",
     "",
     "  token        valid for 42 min",
     "  key          in a file",
     "",
-    "DEVICE  STATE      ROLE     VERSION",
-    "laptop  here       leader   -",
-    "desk    connected  learner  -",
+    "DEVICE  STATE      VERSION",
+    "laptop  here       -",
+    "desk    connected  -",
   ])
 })
 
@@ -99,9 +97,9 @@ test("`status` shows first what the user has to do, and leaves out which device 
     "  refreshes    desk",
     "  key          in a file",
     "",
-    "DEVICE  STATE               ROLE     VERSION",
-    "laptop  here                voter    -",
-    "desk    away for 3 h 2 min  learner  -",
+    "DEVICE  STATE               VERSION",
+    "laptop  here                -",
+    "desk    away for 3 h 2 min  -",
   ])
 })
 
@@ -130,7 +128,7 @@ test("`status` says who tries next after a lost response, and what is faster", (
     "  because      the response to the last refresh was lost",
     "  next attempt in 2 min, by desk",
     "  or now       log in: quorate login",
-    "  or           try again at once: quorate takeover",
+    "  or           try again at once, at the risk of the login: quorate takeover",
   ])
   expect(lines.join()).not.toContain("refreshes")
 })
@@ -214,18 +212,18 @@ test("`devices` shows what each device may do, if not all may do the same", () =
     { ...HERE[1]!, capability: "owner-only", generation: 2, name: "tv" } as const,
   ]
 
-  expect(devicesText({ ...WELL, members }, look).split("\n")).toEqual([
-    "DEVICE  STATE        ROLE     MAY         VERSION",
-    "laptop  here         leader   refresh     -",
-    "desk    connected    learner  vote        -",
-    "tv      catching up  learner  use tokens  -",
+  expect(devicesText({ ...WELL, members }, DEVICES).split("\n")).toEqual([
+    "DEVICE  STATE        ROLE     MAY         VERSION  FINGERPRINT",
+    "laptop  here         leader   refresh     -        7f05",
+    "desk    connected    learner  vote        -        7f05",
+    "tv      catching up  learner  use tokens  -        7f05",
   ])
 })
 
 test("`devices` does not show an unreachable device as the leader", () => {
   const members = [LAPTOP!, { ...DESK!, role: "voter" } as const]
 
-  expect(devicesText({ leader: DESK!.id, members, quorum: true }, look)).not.toContain("leader")
+  expect(devicesText({ leader: DESK!.id, members, quorum: true }, DEVICES)).not.toContain("leader")
 })
 
 test("`status` explains what can happen if the profile's program cannot start a refresh worker", () => {
@@ -261,9 +259,10 @@ test("the one-line status contains the stage and its cause", () => {
 test("a device on its standby login says so, and reports no problem", () => {
   const status: ClusterStatus = { ...WELL, quorum: false, cause: "no_quorum", standby: "active" }
 
-  expect(statusText(status, look)).toContain("in use until the cluster has a quorum again")
+  expect(statusText(status, look)).toContain("\nReady. This device uses its standby login")
+  expect(statusText(status, look)).not.toMatch(/take over|quorum|leader|voter|learner/)
   expect(statusText(status, look)).not.toMatch(/^ {2}(?:because|what to do)/m)
-  expect(statusLine(status)).toBe("Ready (no quorum, using the standby login)")
+  expect(statusLine(status)).toBe("Ready (using the standby login)")
 })
 
 test("a restored device whose only peer is a witness is told to recover, not to start it", () => {
@@ -274,7 +273,38 @@ test("a restored device whose only peer is a witness is told to recover, not to 
   expect(text).toMatch(/what to do +a witness or read-only device can't readmit this one/)
 })
 
-test("where a server allows one grant, the storage witness is offered first", () => {
-  const lines = fallbackLines({ ...WELL, singleGrant: true, fallbackAdvice: "witness" })
-  expect(/quorate \w+ \S+/.exec(lines.join(" "))?.[0]).toBe("quorate witness URL.")
+test.each(["standby-login", "witness"] as const)(
+  "the advice %s names the storage witness first",
+  (fallbackAdvice) => {
+    const lines = precautionLines({ ...WELL, fallbackAdvice })
+    expect(/quorate \w+ \w+/.exec(lines.join(" "))?.[0]).toBe("quorate witness URL")
+  },
+)
+
+test("a removed device doesn't show its old view of the others", () => {
+  const removed = { stage: "relogin", cause: "removed", holder: DESK!.id } as const
+
+  expect(statusText({ ...WELL, ...removed }, look)).not.toContain("desk")
+})
+
+test("`status` begins with the storage's problem, even while it looks for the other device", () => {
+  const outage = {
+    stage: "connecting",
+    cause: "no_quorum",
+    quorum: false,
+    since: look.nowMs,
+  } as const
+  const status = { ...WELL, ...outage, members: [LAPTOP!, DESK!], storageWitness: "unreachable" }
+
+  expect(
+    statusText(status, { ...look, columns: 100 })
+      .split("\n")
+      .slice(1, 6),
+  ).toEqual([
+    "The storage witness can't be used",
+    "",
+    "  because      this device can't use the storage witness: the storage doesn't respond",
+    "  what to do   Check the network and the URL.",
+    '  or           start quorate on "desk": quorate up',
+  ])
 })

@@ -5,12 +5,7 @@
  */
 
 import { describeStage } from "#api/describe"
-import {
-  describeLogin,
-  describeOutlook,
-  describeStorageFailure,
-  devicesThatCanLogIn,
-} from "#plugin/status"
+import { describeLogin, describeOutlook, devicesThatCanLogIn } from "#plugin/status"
 import { stageTexts } from "#api/texts"
 import { ActivityLog, type ClusterView, ACTIVITY_ENTRIES_MAX } from "./activity-log.ts"
 import type { Language, Member, ActivityEntry, DashboardState } from "./page/picture.ts"
@@ -47,9 +42,10 @@ function ownerAndOutlook(
   const self = status.members.find((member) => member.self)?.name ?? "quorate"
   const time = (ms: number): string => new Date(ms).toTimeString().slice(0, 8)
   const outlook = inEachLanguage((language) => {
-    const { caveat, closes, remedy, vanishes } = describeOutlook(status, { language, self, time })
-    const stop = language === "en" ? "." : "。"
-    return [closes, vanishes, remedy && `${remedy}${stop}`, caveat].filter((text) => text !== null)
+    const { closes, vanishes } = describeOutlook(status, { language, self, time })
+    const { advice } = describeStage(status, stageTexts(language))
+    const fallback = status.fallbackAdvice === undefined ? null : (advice?.text ?? null)
+    return [closes, vanishes, fallback].filter((text) => text !== null)
   })
   const { en, zh } = inEachLanguage((language) => describeLogin(status, language))
   const isEnding = status.stopsAt !== undefined
@@ -61,9 +57,13 @@ function ownerAndOutlook(
   }
 }
 
+/** What the storage witness still needs, unless the stage's description says it already. */
 function storageFailure(status: ClusterStatus): Pick<DashboardState, "storageFailure"> {
-  const { en, zh } = inEachLanguage((language) => describeStorageFailure(status, language))
-  return en === null || zh === null ? {} : { storageFailure: { en, zh } }
+  if (status.storageWitness === undefined) return {}
+  const { en, zh } = inEachLanguage((language) => describeStage(status, stageTexts(language)))
+  return en.advice && zh.advice
+    ? { storageFailure: { en: en.advice.text, zh: zh.advice.text } }
+    : {}
 }
 
 export class DashboardContent implements DashboardDataSource {

@@ -51,10 +51,9 @@ test("after 30 s without a quorum the button creates a standby login", async () 
 })
 
 test("the page says why the storage witness can't be used", () => {
-  expect(dashboardAfter(0, "missing").content.look().storageFailure).toEqual({
-    en: expect.stringMatching(/storage witness: its object isn't at this URL\. Use the same URL/),
-    zh: expect.stringContaining("没有它的对象"),
+  expect(dashboardAfter(30_000, "missing").content.look().said).toMatchObject({
+    en: { detail: expect.stringContaining("storage witness: its object isn't at this URL") },
+    zh: { detail: expect.stringContaining("没有它的对象") },
   })
-  for (const state of [undefined, "ok", "pending"])
-    expect(dashboardAfter(0, state).content.look()).not.toHaveProperty("storageFailure")
+  expect(dashboardAfter(0).content.look()).not.toHaveProperty("storageFailure")
 })

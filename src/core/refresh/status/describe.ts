@@ -1,58 +1,18 @@
 /**
- * Turns a stage and its cause into words. Decides which sentence of `texts.ts` a cause gets, and
- * which devices the sentence names. `status.ts` decides the stage itself.
+ * Puts a stage and the advice for it into the sentences of `texts.ts`. `status.ts` decides the
+ * stage, and `advice.ts` the advice.
  *
  * This file is pure and uses no packages, so IPC clients and user interfaces can load it.
  */
 
 import { sanitizeLine } from "../../base/errors.ts"
-import type { StatusMeaning } from "../../oauth/answers/http-status.ts"
-import { textOfKind } from "../../oauth/servers/refusals.ts"
-import type { RefusalReason } from "../../oauth/types.ts"
-import { parseCause } from "../causes.ts"
-import { isStorageWitness } from "../state/member-id.ts"
-import type { Capability, MemberId } from "../types.ts"
-import { devicesThatCanLogIn } from "./permissions.ts"
-import type { Stage } from "./status.ts"
+import type { Advice, Precaution, StageStatus } from "./advice-types.ts"
+import { advise, advisesStandbyLogin } from "./advice.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
-import { type AllStageTexts, type OwnTexts, type Reason, stageTexts } from "./texts.ts"
+import { type AllStageTexts, type OwnTexts, stageTexts } from "./texts.ts"
 
-/** The parts of a status that describe its stage. Any `ClusterStatus` fits. */
-export interface StageStatus {
-  /** Whether callers get tokens. `describeStage` turns it into a text for users. */
-  readonly stage: Stage
-  /** A code for what keeps the login from being refreshed. Null if nothing does. */
-  readonly cause: string | null
-  /** The IDs of the members that may have used the refresh token. */
-  readonly suspects: readonly MemberId[]
-  /** When the login entered this stage, in ms since 1970. @defaultValue unknown */
-  readonly since?: number | undefined
-  /** See `ClusterStatus`. */
-  readonly stopsAt?: number | undefined
-  /** See `ClusterStatus`. */
-  readonly copied?: boolean | undefined
-  /** See `ClusterStatus`. */
-  readonly standby?: string | undefined
-  /** See `ClusterStatus`. */
-  readonly standbyRisk?: string | undefined
-  /** See `ClusterStatus`. */
-  readonly fallbackAdvice?: string | undefined
-  /** See `ClusterStatus`. */
-  readonly storageWitness?: string | undefined
-  /** @defaultValue none */
-  readonly outdated?: readonly MemberId[] | undefined
-  /** All members of the cluster, including this one. */
-  readonly members: readonly {
-    readonly id: MemberId
-    readonly name: string
-    readonly connected: boolean
-    readonly self: boolean
-    /** @defaultValue "full" */
-    readonly capability?: Capability | undefined
-    /** @defaultValue "voter" */
-    readonly role?: "voter" | "learner" | undefined
-  }[]
-}
+export type { StageStatus }
+export { reasonOf } from "./reason.ts"
 
 export interface StageDescription {
   /**
@@ -74,13 +34,14 @@ export interface StageDescription {
   /** What the user should know before pressing the button. Present only with `button`. */
   readonly warning?: string
   /**
-   * A fallback to set up in advance. Show it after the device has joined and in the settings, even
+   * What to do in advance, so that this device works while the others are off: a fallback to set
+   * up, or what its setup still lacks. Show it after the device has joined and in the settings, even
    * if `silent` is true. Absent if nothing is advised, or if there is a `button`.
    */
   readonly advice?: {
-    /** Says which fallback to set up before this device needs it. */
+    /** Says what to do before this device needs it. */
     readonly text: string
-    /** Absent if a witness is advised. */
+    /** Present if a standby login is one way to do that. */
     readonly button?: "standby-login"
     /** Show this before the standby login is created. */
     readonly warning?: string
@@ -93,50 +54,101 @@ export interface StageDescription {
  */
 export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDescription {
   const texts = stageTexts("en", own)
-  const { stage, cause, stopsAt } = status
-  const silent = stage !== "connecting" && stage !== "relogin"
-  const isEnding = silent && stopsAt !== undefined
-  const reason = cause === null ? null : reasonOf(stage, cause)
-  const isCopied = status.copied === true && (reason ?? "removed") === "removed"
-  const why = isCopied ? "copied" : reason
-  const { storageWitness = "ok" } = status
-  const lacksStorage = storageWitness !== "ok" && storageWitness !== "pending"
-  if (lacksStorage && cause === "no_quorum" && (!silent || isEnding)) {
-    const [detail, fix] = describeStorageProblem(storageWitness, texts.storageProblems)
-    const action = texts.storageAction.replaceAll("{fix}", () => fix)
-    return { silent, title: texts.titles.storage, detail, action }
+  const advice = advise(status)
+  const detail = detailOf(status, advice, texts)
+  if (status.standby === "needed" && advisesStandbyLogin(advice).now) {
+    const holders = devicesOf(advice, "open-holder")
+    const names = holders.length > 0 ? holders.join(texts.or) : devicesForQuorum(status, texts)
+    return {
+      silent: false,
+      title: fill(texts.titles.standby, { device: names }),
+      detail,
+      action: texts.standby,
+      button: "standby-login",
+      warning: standbyWarningOf(status, texts),
+    }
   }
-  if (status.standby === "needed") return describeLastStage(status, texts, reason)
-  const toOpen = reason !== null && WAITS_FOR_DEVICE.has(reason) ? devicesToOpen(status) : []
-  const toLogIn =
-    reason !== null && NEEDS_LOGIN.has(reason) ? devicesThatCanLogIn(status.members) : []
-  const isNamed = toOpen.length > 0
-  // Other people chose the names of these devices, so `sanitizeLine` makes them safe for terminals and
-  // logs.
-  const toUpdate = reason === "outdated_member" ? devicesToUpdate(status) : []
-  const devices = sanitizeLine([...(isNamed ? toOpen : toLogIn), ...toUpdate].join(texts.or))
-  const fill = (text: string): string =>
-    text.replaceAll(/\{(device|code|time)\}/g, (_, name) => {
-      if (name === "time") return timeText(status)
-      return name === "device" ? devices : causeInSentence(cause)
-    })
-  const elsewhere = toLogIn.length > 0 ? texts.elsewhere : null
-  const instead = isNamed ? texts.open : elsewhere
-  const action = reason === null ? null : (instead ?? texts.actions[reason])
+  const silent = status.stage !== "connecting" && status.stage !== "relogin"
+  const isEnding = silent && status.stopsAt !== undefined
+  const title = isEnding
+    ? fill(texts.titles.ending, { time: timeText(status) })
+    : fill(texts.titles[titleOf(status, advice)], placeholdersOf(status, advice, texts))
   return {
     silent,
-    title: fill(texts.titles[isEnding ? "ending" : titleOfStage(stage, reason, isNamed)]),
-    detail: why === null ? null : fill(texts.details[why]),
-    action: action === null || (silent && !isEnding) ? null : fill(action),
-    ...adviceOf(status, texts),
+    title,
+    detail,
+    action: silent && !isEnding ? null : actionOf(status, advice, texts),
+    ...precautionOf(status, advice, texts),
   }
 }
 
-function adviceOf(status: StageStatus, texts: AllStageTexts): Pick<StageDescription, "advice"> {
-  if (status.fallbackAdvice === "witness") return { advice: { text: texts.witnessAdvice } }
-  if (status.fallbackAdvice !== "standby-login") return {}
-  const warning = standbyWarningOf(status, texts)
-  return { advice: { text: texts.standbyAdvice, button: "standby-login", warning } }
+function titleOf({ stage }: StageStatus, advice: Advice): keyof AllStageTexts["titles"] {
+  if (stage === "connecting" && advice.storageProblem !== null) return "storage"
+  if (stage !== "relogin") return stage
+  if (advice.reason === "removed") return "removed"
+  if (advice.reason === "never_logged_in") return "login"
+  return devicesOf(advice, "open-holder").length > 0 ? "stuck" : stage
+}
+
+function detailOf(status: StageStatus, advice: Advice, texts: AllStageTexts): string | null {
+  const { reason, storageProblem } = advice
+  if (storageProblem !== null) return storageDetail(status, storageProblem, texts)
+  const why = status.copied === true && (reason ?? "removed") === "removed" ? "copied" : reason
+  return why === null ? null : fill(texts.details[why], placeholdersOf(status, advice, texts))
+}
+
+/** A banner has room for one step. */
+function actionOf(status: StageStatus, advice: Advice, texts: AllStageTexts): string | null {
+  const { reason, steps, storageProblem } = advice
+  if (storageProblem !== null) return storageAction(storageProblem, texts)
+  const [first] = steps
+  const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0
+  const usual = reason === null ? null : texts.actions[reason]
+  const text = first?.type === "open-holder" ? texts.open : isElsewhere ? texts.elsewhere : usual
+  return text === null ? null : fill(text, placeholdersOf(status, advice, texts))
+}
+
+function storageDetail(status: StageStatus, problem: string, texts: AllStageTexts): string {
+  const [cause] = describeStorageProblem(problem, texts.storageProblems)
+  const said = status.storageWitnessDetail
+  return fill(texts.storageDetail, { cause: said === undefined ? cause : `${cause} (${said})` })
+}
+
+function storageAction(problem: string, texts: AllStageTexts): string {
+  const [, fix] = describeStorageProblem(problem, texts.storageProblems)
+  return capitalized(fill(texts.storageAction, { fix }))
+}
+
+function precautionOf(
+  status: StageStatus,
+  advice: Advice,
+  texts: AllStageTexts,
+): Pick<StageDescription, "advice"> {
+  const [first] = advice.precautions
+  if (first === undefined) return {}
+  const text = describePrecaution(status, first, texts)
+  return advisesStandbyLogin(advice).inAdvance
+    ? { advice: { text, button: "standby-login", warning: standbyWarningOf(status, texts) } }
+    : { advice: { text } }
+}
+
+/** Returns whole sentences, which name no command. */
+export function describePrecaution(
+  status: StageStatus,
+  precaution: Precaution,
+  texts: AllStageTexts = stageTexts(),
+): string {
+  if (precaution.type === "add-fallback")
+    return precaution.allowsStandby ? texts.standbyAdvice : texts.witnessAdvice
+  if (precaution.type === "fix-storage") {
+    const detail = capitalized(storageDetail(status, precaution.problem, texts))
+    return `${detail}${texts.fullStop}${storageAction(precaution.problem, texts)}`
+  }
+  const { devices, type } = precaution
+  const key = type === "finish-setup" && devices.length === 0 ? "finish-setup-here" : type
+  return fill(texts.precautions[key], {
+    device: devices.join(type === "meet" ? texts.and : texts.or),
+  })
 }
 
 /** Returns what the user should know before a standby login is created. */
@@ -148,32 +160,31 @@ export function standbyWarningOf(
   return standbyRisk === "limit" ? texts.limitWarning : texts.standbyWarning
 }
 
-/**
- * Callers have waited for other devices without success. A standby login or another device would
- * help.
- */
-function describeLastStage(
-  status: StageStatus,
-  texts: AllStageTexts,
-  reason: Reason | null,
-): StageDescription {
-  const awaited = devicesToOpen(status)
-  const isAwaited = awaited.length > 0 && (reason === null || WAITS_FOR_DEVICE.has(reason))
-  const names = sanitizeLine(
-    isAwaited ? awaited.join(texts.or) : devicesForQuorum(status.members, texts),
-  )
-  return {
-    silent: false,
-    title: texts.titles.standby.replaceAll("{device}", () => names),
-    detail: texts.details[reason ?? (isAwaited ? "holder_away" : "no_quorum")],
-    action: texts.standby,
-    button: "standby-login",
-    warning: standbyWarningOf(status, texts),
-  }
+type Placeholders = Readonly<Record<string, string>>
+
+/** Other people chose the names of devices, so they are made safe for terminals and logs. */
+function fill(text: string, values: Placeholders): string {
+  return text.replaceAll(/\{(\w+)\}/g, (whole, name: string) => sanitizeLine(values[name] ?? whole))
+}
+
+function placeholdersOf(status: StageStatus, advice: Advice, texts: AllStageTexts): Placeholders {
+  const { cause, members, outdated = [] } = status
+  const holders = devicesOf(advice, "open-holder")
+  const devices =
+    advice.reason === "outdated_member"
+      ? namesOf(members.filter(({ id }) => outdated.includes(id)))
+      : holders.length > 0
+        ? holders
+        : devicesOf(advice, "log-in")
+  return { device: devices.join(texts.or), code: causeInSentence(cause) }
+}
+
+function devicesOf({ steps }: Advice, type: "log-in" | "open-holder"): readonly string[] {
+  return steps.flatMap((step) => (step.type === type ? step.devices : []))
 }
 
 /** Names the voters that would restore the quorum: any one of them, or as many as are missing. */
-function devicesForQuorum(members: StageStatus["members"], texts: AllStageTexts): string {
+function devicesForQuorum({ members }: StageStatus, texts: AllStageTexts): string {
   const voters = members.filter(({ role = "voter" }) => role === "voter")
   const unreachable = voters.filter(({ connected, self }) => !connected && !self)
   const missing = Math.floor(voters.length / 2) + 1 - (voters.length - unreachable.length)
@@ -183,9 +194,12 @@ function devicesForQuorum(members: StageStatus["members"], texts: AllStageTexts)
   return namesOf(missing === 1 ? unreachable : others).join(texts.or)
 }
 
-/** Leaves out the storage witness, which the user can't open. */
 function namesOf(members: StageStatus["members"]): readonly string[] {
-  return members.filter(({ id }) => !isStorageWitness(id)).map(({ name }) => name)
+  return members.map(({ name }) => name)
+}
+
+function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
 const HALF_DAY_MS = 43_200_000
@@ -201,46 +215,6 @@ function timeText({ since = -Infinity, stopsAt = 0 }: StageStatus): string {
   return new Intl.DateTimeFormat("en-GB", { dateStyle, timeStyle: "short" }).format(stopsAt)
 }
 
-function titleOfStage(
-  stage: Stage,
-  reason: Reason | null,
-  isNamed: boolean,
-): keyof AllStageTexts["titles"] {
-  if (stage !== "relogin") return stage
-  if (reason === "removed") return reason
-  if (reason === "never_logged_in") return "login"
-  return isNamed ? "stuck" : stage
-}
-
-/**
- * Devices that may have the newer pair and are not connected. Opening one that is already open
- * would not help.
- */
-function devicesToOpen({ members, suspects }: StageStatus): readonly string[] {
-  return members
-    .filter(({ connected, id, self }) => !self && !connected && suspects.includes(id))
-    .map(({ name }) => name)
-}
-
-function devicesToUpdate({ members, outdated = [] }: StageStatus): readonly string[] {
-  return members.filter(({ id }) => outdated.includes(id)).map(({ name }) => name)
-}
-
-const NEEDS_LOGIN: ReadonlySet<Reason> = new Set([
-  "never_logged_in",
-  "logged_out",
-  "login_ended",
-  "stuck",
-  "login_awaited",
-])
-
-const WAITS_FOR_DEVICE: ReadonlySet<Reason> = new Set([
-  "stuck",
-  "in_doubt",
-  "spent_elsewhere",
-  "holder_away",
-])
-
 /**
  * Returns the cause for use in a sentence. It is shortened, and characters that could begin a new
  * line are replaced. For a rejection, only the server's own code is shown.
@@ -250,48 +224,4 @@ export function causeInSentence(cause: string | null): string {
     .replace(/^refused_[a-z]+_/, "")
     .replaceAll(/[^\w .:-]/g, "?")
     .slice(0, 64)
-}
-
-/**
- * Returns which sentence a cause gets. In the stage `relogin`, an error code of the server always
- * means that it has revoked the login.
- */
-export function reasonOf(stage: Stage, code: string): Reason {
-  const cause = parseCause(code)
-  if (cause.type === "own") return cause.group
-  if (cause.type === "target-refused") return "transient"
-  if (cause.type === "refusal") return REASON_OF_REFUSAL[cause.reason]
-  if (stage === "relogin") return "login_ended"
-  switch (cause.type) {
-    case "http-status":
-      return REASON_OF_STATUS[cause.meaning]
-    case "server-error":
-      return textOfKind(cause.kind)
-    case "certificate":
-      return cause.problem
-    case "system-error":
-      return "unreachable"
-    case "unknown":
-      return "other"
-  }
-}
-
-const REASON_OF_REFUSAL: Readonly<Record<RefusalReason, Reason>> = {
-  place: "refused_here",
-  early: "refused_early",
-  unclear: "unclear_refusal",
-}
-
-const REASON_OF_STATUS: Readonly<Record<StatusMeaning, Reason>> = {
-  // This is a 200 with an error in its body. See `core/oauth/answers/outcome.ts`.
-  success: "unclear_refusal",
-  conflict: "conflict",
-  busy: "busy",
-  "not-there": "not_there",
-  refused: "unclear_refusal",
-  forbidden: "unclear_refusal",
-  "unclear-refusal": "unclear_refusal",
-  "server-failed": "server_failed",
-  redirected: "redirected",
-  misunderstood: "misunderstood",
 }

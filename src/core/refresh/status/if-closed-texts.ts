@@ -32,10 +32,6 @@ export interface OutlookDescription {
   readonly closes: string | null
   /** What happens if a device loses power. Null if nothing happens. */
   readonly vanishes: string | null
-  /** What the user can do to prevent that, without a full stop. Null if nothing is needed. */
-  readonly remedy: string | null
-  /** When that remedy does not help. Null if there is no remedy. */
-  readonly caveat: string | null
 }
 
 const EN = {
@@ -48,8 +44,6 @@ const EN = {
     soon: "If {self} closes now, {devices} can't take over yet. Wait a moment.",
     noSuccessor: "If {self} closes now, no device can take over",
     vanishes: "If {devices} loses power, tokens can't be refreshed until it is back.",
-    remedy: "A third device that both can always reach prevents that",
-    caveat: "If it is only reachable at home, a laptop can't refresh while it is away.",
     or: " or ",
   },
   /** The end of the sentence `noSuccessor`, for each cause. */
@@ -75,8 +69,6 @@ const ZH: OutlookTexts = {
     soon: "如果{self}现在关闭，{devices} 还不能接手，但很快就可以。",
     noSuccessor: "如果{self}现在关闭，没有设备会接手",
     vanishes: "如果{devices}突然断电，在它恢复之前令牌无法续期。",
-    remedy: "两台设备随时都能连接的第三台设备可以避免这种情况",
-    caveat: "如果它只能在家里连接，带出门的笔记本电脑就无法刷新令牌。",
     or: " 或 ",
   },
   causes: {
@@ -106,7 +98,7 @@ export function describeOutlook(
   look: OutlookFormatOptions,
 ): OutlookDescription {
   const { ifClosed, irreplaceable = [], members } = status
-  if (ifClosed === undefined) return { closes: null, vanishes: null, remedy: null, caveat: null }
+  if (ifClosed === undefined) return { closes: null, vanishes: null }
   const { causes, sentences } = TEXTS[look.language]
   const { cause, from, successors } = ifClosed
   const named = (ids: readonly MemberId[]): string =>
@@ -130,15 +122,12 @@ export function describeOutlook(
   }
   // If no device carries on anyway, a power failure changes nothing.
   const atRisk = successors.length === 0 ? [] : irreplaceable
-  const needsThird = atRisk.length > 0 && members.length <= 2
   return {
     closes:
       cause === null
         ? fill(sentences.successors, successors)
         : fill(sentenceOf(cause, from !== null, { causes, sentences }), candidates),
     vanishes: atRisk.length === 0 ? null : fill(sentences.vanishes, atRisk),
-    remedy: needsThird ? sentences.remedy : null,
-    caveat: needsThird ? sentences.caveat : null,
   }
 }
 

@@ -42,6 +42,8 @@ export interface OutlookView extends VotersView {
   readonly state: ClusterState
   /** True if this device hands its vote over before it closes. */
   readonly handsOver: boolean
+  /** The members that have never met this one. They may reject what it writes to the storage. */
+  readonly strangers?: readonly MemberId[]
 }
 
 /** The most changes that a hand-over can take. Each change adds or removes one voter. */
@@ -57,7 +59,7 @@ export function predictOutlookIfClosed(view: OutlookView): Outlook | null {
   const candidates = there.filter(({ id }) => isFullMember(state, id))
   const none = (cause: OutlookCause): Outlook => ({ successors: [], cause })
   const obstacle = lockObstacle(view, there)
-  const partners = storagePartners(view)
+  const partners = storagePartners(view).filter((id) => view.strangers?.includes(id) !== true)
   if (partners.length > 0)
     return obstacle === null ? { successors: partners, cause: null } : none(obstacle)
   if (others.every(({ id }) => isStorageWitness(id))) return none("alone")

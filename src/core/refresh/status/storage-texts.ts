@@ -1,7 +1,5 @@
 /** The reasons why a device cannot use the storage witness, and their texts for users. */
 
-import type { Language } from "./texts.ts"
-
 export type StorageProblem =
   | "not_configured"
   | "pending"
@@ -28,10 +26,7 @@ export type StorageWarning = "local_path" | "synced_folder"
 export type StorageTexts = Readonly<Record<StorageProblem, readonly [cause: string, fix: string]>>
 
 export const STORAGE_EN: StorageTexts = {
-  not_configured: [
-    "this device doesn't have its URL",
-    "give this device the same URL as the other",
-  ],
+  not_configured: ["its URL is missing here", "use the same URL as on the other device"],
   pending: [
     "it is still being loaded or set up",
     "wait a moment. If this persists, start the other device, because an admission needs a quorum",
@@ -151,19 +146,4 @@ export function describeStorageProblem(
   return Object.hasOwn(texts, problem)
     ? texts[problem as StorageProblem]
     : [problem, texts.outdated[1]]
-}
-
-/** Returns the cause and the fix as sentences. Null if the witness works, or is still loading. */
-export function describeStorageFailure(
-  { storageWitness = "ok" }: { readonly storageWitness?: string | undefined },
-  language: Language = "en",
-): string | null {
-  if (storageWitness === "ok" || storageWitness === "pending") return null
-  const [cause, fix] = describeStorageProblem(
-    storageWitness,
-    language === "en" ? STORAGE_EN : STORAGE_ZH,
-  )
-  return language === "en"
-    ? `This device can't use the storage witness: ${cause}. ${fix.charAt(0).toUpperCase()}${fix.slice(1)}.`
-    : `此设备无法使用存储见证节点：${cause}。${fix}。`
 }

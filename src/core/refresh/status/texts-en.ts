@@ -14,7 +14,7 @@ export const EN = {
     relogin: "Log in again to restore the service",
     stuck: "Log in again to restore the service, or open {device}",
     standby: "Log in on this device to continue, or open {device}",
-    storage: "This device can't use the storage witness",
+    storage: "The storage witness can't be used",
     removed: "This device was removed",
     failed: "That did not work",
   },
@@ -38,7 +38,8 @@ export const EN = {
     outdated: "the other devices use a newer version of quorate than this application",
     in_doubt: "the response to the last refresh was lost",
     spent_elsewhere: "another device has refreshed and cannot be reached",
-    holder_away: "the device responsible for this refresh cannot be reached",
+    holder_away:
+      "a device went to sleep or offline during a refresh, and may have the only valid token",
     slow_answer: "the server has not responded yet",
     no_full_member: "no device that may refresh can be reached",
     earlier_request: "an earlier request may still be in progress, so the next one has to wait",
@@ -118,7 +119,7 @@ export const EN = {
     stuck: "Log in.",
     login_awaited: "Log in.",
     removed: "Invite it again from another device, with a new profile.",
-    restored: "Open another device of this login, or log in again.",
+    restored: "Open another device of this login, so that the two connect once.",
     false_state: "Find out which program it runs, or remove it.",
     no_quorum: "Open another device of this login, or check the network.",
     outdated_member: "Update quorate on {device}.",
@@ -189,17 +190,33 @@ export const EN = {
   elsewhere: "Log in on {device}.",
   standby: "Log in on this device, with the same account as on your other devices.",
   standbyWarning:
-    "If your provider allows only one login per account, this logs your other devices out.",
+    "Some providers allow only one login per account. There this logs your other devices out, and you have to log in again.",
   suspectedWarning:
     "Your provider may allow only one login per account: last time, your other devices were logged out.",
   limitWarning:
     "Your provider limits the logins per account, so this may log your other devices out.",
   standbyAdvice:
-    "This device gets no new tokens while it can't reach your other devices. A standby login prevents that.",
+    "This device gets no new tokens while it can't reach your other devices. A storage witness, such as a private git repository, prevents that. So does a standby login.",
   witnessAdvice:
-    "This device gets no new tokens while it can't reach your other devices. A witness, in your own storage or on an always-on machine, prevents that; a standby login could log them out.",
+    "This device gets no new tokens while it can't reach your other devices. A witness, in a private git repository or on an always-on machine, prevents that; a standby login could log them out.",
+  /** The other things to do in advance. */
+  precautions: {
+    invite: "The storage witness has no effect until a second device has joined.",
+    "finish-setup":
+      "The storage witness isn't set up yet. {device} needs its URL too, and has to stay on until the setup is done.",
+    "finish-setup-here":
+      "The storage witness isn't set up yet. This device has to stay on until the setup is done.",
+    meet: "{device} must meet the new device once, or it may get no more tokens. Have both on at the same time, in the same network.",
+    "stay-near":
+      "The storage witness serves two devices. This one gets new tokens only while it can reach {device}.",
+    "prepare-inviter":
+      "Once the new device has joined, each of the two needs a way to work while the other is off.",
+    "prepare-newcomer": "The new device needs the URL of the storage witness, too.",
+  },
   storageProblems: STORAGE_EN as StorageTexts,
-  storageAction: "To continue, {fix}.",
+  storageDetail: "this device can't use the storage witness: {cause}",
+  storageAction: "{fix}.",
+  fullStop: ". ",
   or: " or ",
   and: " and ",
 }

@@ -39,12 +39,18 @@ export interface StageTexts {
   readonly suspectedWarning?: string
   /** Replaces `standbyWarning` if the server limits the number of logins. */
   readonly limitWarning?: string
-  /** Advises a standby login before it is needed. */
+  /** Advises a storage witness or a standby login, before either is needed. */
   readonly standbyAdvice?: string
   /** Advises a witness, because a standby login would or might revoke the shared one. */
   readonly witnessAdvice?: string
+  /** The other things to do in advance, mostly to finish the setup of a storage witness. */
+  readonly precautions?: Readonly<(typeof EN)["precautions"]>
   /** The cause and the fix of each problem of the storage witness. */
   readonly storageProblems?: StorageTexts
+  /** Replaces the detail if the storage witness can't be used. `{cause}` is from `storageProblems`. */
+  readonly storageDetail?: string
+  /** Stands between two sentences. */
+  readonly fullStop?: string
   /** Replaces the action if the storage witness can't be used. `{fix}` is from `storageProblems`. */
   readonly storageAction?: string
   /** The word between the names of two devices. */
@@ -78,6 +84,7 @@ export function stageTexts(language: Language = "en", own: OwnTexts = {}): AllSt
     ...texts,
     ...own,
     titles: { ...texts.titles, ...own.titles },
+    precautions: { ...texts.precautions, ...own.precautions },
     storageProblems: { ...texts.storageProblems, ...own.storageProblems },
     details: { ...texts.details, ...own.details },
     actions: { ...Object.fromEntries(noActions), ...texts.actions, ...own.actions },

@@ -43,14 +43,11 @@ test.each([
   expect(describeOutlook(closing(cause, from), CHINESE).closes).toMatch(/^如果此电脑现在关闭/)
 })
 
-test("the status only mentions a power failure if others would carry on, and only suggests a third device if there are two", () => {
-  const { remedy, vanishes } = describeOutlook(closing(null), ENGLISH)
-  const three = { ...closing(null), members: [...MEMBERS, { ...MEMBERS[1], id: "c" }] }
+test("the status only mentions a power failure if others would carry on", () => {
+  const { vanishes } = describeOutlook(closing(null), ENGLISH)
 
   expect(vanishes).toBe("If this laptop loses power, tokens can't be refreshed until it is back.")
-  expect(remedy).toMatch(/^A third device/)
-  expect(describeOutlook(three, ENGLISH)).toMatchObject({ remedy: null, vanishes })
-  expect(describeOutlook(closing("alone"), ENGLISH)).toMatchObject({ remedy: null, vanishes: null })
+  expect(describeOutlook(closing("alone"), ENGLISH).vanishes).toBeNull()
   expect(describeOutlook({ members: MEMBERS }, ENGLISH).closes).toBe(null)
 })
 

@@ -24,18 +24,20 @@ const TEMPORARY_KEYS =
   "the bucket's keys are temporary (AWS_SESSION_TOKEN). When they expire, this device can't refresh alone until you repeat this command with new ones."
 
 /** @param setUp has the member check the storage, and save it. */
-export async function setUpStorage(
+export async function setUpStorage<T>(
   { output, signal }: Context,
   url: string,
-  setUp: () => Promise<void>,
-): Promise<void> {
+  setUp: () => Promise<T>,
+): Promise<T> {
   const advice = await adviceForService(url, signal)
   const warn = (): void => {
     for (const text of [advice, ...otherWarnings(url)])
       if (text !== null) output.note(`Warning: ${text}`)
   }
   try {
-    await setUp()
+    const result = await setUp()
+    warn()
+    return result
   } catch (error) {
     if (!isQuorateError(error)) throw error
     const { code, kind, message } = error
@@ -45,7 +47,6 @@ export async function setUpStorage(
     if (kind !== "usage") warn()
     throw error
   }
-  warn()
 }
 
 /** Returns null unless git reaches the repository in this shell, and wouldn't in a service. */

@@ -1,58 +1,90 @@
 /** `witness`: makes a git repository or a bucket the third voter, and says what is left to do. */
 
 import { QuorateError, quotedNames } from "#base/errors"
-import { describeStorageProblem } from "#plugin/status"
 import { isStorageWitness } from "#admin/members"
-import type { ClusterStatus } from "#api/types"
-import { waitUntil } from "#plugin/wait"
+import { raceWithAbort } from "#internal/session/keep-alive"
+import { describeStage } from "#api/describe"
+import type { ClusterStatus, Session, WitnessSetup } from "#api/types"
 import type { Context } from "../../context.ts"
+import { nextSteps, precautionLines, precautionsOf } from "../../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
 import { setUpStorage } from "./storage-setup.ts"
 
-/** The admission and the changes of the voters take several writes to the storage. */
-const SETUP_MS = 60_000
+const PROGRESS_MS = 500
 
 const WARNING =
-  "Never restore the storage from a backup, and don't mirror it. If a device can't notice that it went back, the device may reuse a refresh token, and the server then revokes the login."
+  "Never restore the storage from a backup, and don't mirror it: a device could then reuse a refresh token, and the server would revoke the login."
+
+interface WitnessResult {
+  /** True if two devices and the storage vote. */
+  readonly complete: boolean
+  readonly voters: readonly string[]
+  readonly text: string
+}
 
 export async function witness(context: Context, url: string): Promise<void> {
-  const { output, signal } = context
-  await withSession(context, async (session) => {
-    await waitForClusterState(session, signal)
-    await setUpStorage(context, url, () => session.setWitnessStorage(url))
-    if (!(await waitUntil(session, signal, SETUP_MS, isSetUp))) throw unfinished(session.status())
+  const { text, ...result } = await setUpWitness(context, url)
+  context.output.answer({ witness: true, ...result }, context.output.prose(text))
+}
+
+/**
+ * Resolves when the setup is complete, or when the user has to continue on another device.
+ *
+ * @throws QuorateError `NO_QUORUM` if neither happens in time; the errors of `setWitnessStorage`.
+ */
+export function setUpWitness(context: Context, url: string): Promise<WitnessResult> {
+  return withSession(context, async (session) => {
+    await waitForClusterState(session, context.signal)
+    const before = session.status()
+    const stopPrinting = printProgress(context, session)
+    const setUp = (): Promise<WitnessSetup> =>
+      raceWithAbort(session.setWitnessStorage(url), context.signal)
+    const { type } = await setUpStorage(context, url, setUp).finally(stopPrinting)
     const status = session.status()
+    if (type === "pending") throw unfinished(status)
+    const complete = type === "complete"
+    const result = complete ? doneText(before, status) : "The storage works, and its URL is saved."
     const voters = status.members.filter(({ role }) => role === "voter").map(({ name }) => name)
-    output.answer({ witness: true, voters }, [...nextSteps(status), WARNING].join("\n"))
+    return { complete, voters, text: [result, ...precautionLines(status), WARNING].join("\n") }
   })
 }
 
-function isSetUp({ leader, members, storageWitness }: ClusterStatus): boolean {
-  if (storageWitness !== "ok") return false
-  const voters = members.filter(({ role }) => role === "voter")
-  const isPinned = voters.length === 3 && voters.some(({ id }) => isStorageWitness(id))
-  if (isPinned) return true
-  // The witness gets its vote when there are two devices, from a leader that has the URL.
-  const isLedElsewhere = members.some(
-    ({ id, self }) => id === leader && !self && !isStorageWitness(id),
-  )
-  return isLedElsewhere || members.filter(({ capability }) => capability === "full").length < 2
+/** Prints each phase once. @returns a function that stops this. */
+function printProgress({ output }: Context, session: Session): () => void {
+  if (output.json) return () => {}
+  output.note("checking the storage")
+  const timer = setInterval(() => {
+    const status = session.status()
+    const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))
+    if (!isLoaded || !precautionsOf(status).some(({ type }) => type === "finish-setup")) return
+    const others = otherDevices(status).filter(({ connected }) => connected)
+    const devices = others.length === 0 ? "this device" : `this device and ${quotedNames(others)}`
+    output.note(`setting up the storage witness. Keep ${devices} on until that is done`)
+    clearInterval(timer)
+  }, PROGRESS_MS)
+  return () => clearInterval(timer)
 }
 
-function nextSteps({ members }: ClusterStatus): readonly string[] {
-  const others = members.filter(({ capability, self }) => capability === "full" && !self)
-  if (others.length === 0)
-    return ["The storage is ready. Invite a second device, and run the same command there."]
-  return [
-    `This device now uses the storage witness. If you haven't yet, run the same command on ${quotedNames(others)}.`,
-    others.length === 1
-      ? "Each of the two devices then refreshes without the other."
-      : "Only the two devices that `quorate devices` lists as voters refresh alone. The others have to reach one of them.",
+function otherDevices({ members }: ClusterStatus): ClusterStatus["members"] {
+  return members.filter(({ capability, self }) => capability === "full" && !self)
+}
+
+function doneText(before: ClusterStatus, status: ClusterStatus): string {
+  // What the device still needs follows this text.
+  if (precautionsOf(status).length > 0) return "This device uses the storage witness now."
+  const partner = quotedNames(otherDevices(status).filter(({ role }) => role === "voter"))
+  // Only a device that has the URL can have added the witness.
+  return before.storageWitness === "not_configured"
+    ? `Done. This device and ${partner} each get tokens while the other is off.`
+    : `Done here: this device gets tokens while ${partner} is off.\nIf ${partner} doesn't have the URL yet, run \`quorate witness URL\` there.`
+}
+
+function unfinished(status: ClusterStatus): QuorateError {
+  const [hint = "keep this device on, and see `quorate status`"] = [
+    ...nextSteps(status),
+    ...precautionLines(status),
   ]
-}
-
-function unfinished({ storageWitness = "pending" }: ClusterStatus): QuorateError {
-  const [cause, hint] = describeStorageProblem(storageWitness === "ok" ? "pending" : storageWitness)
-  const message = `the URL is saved, but the storage witness doesn't work yet: ${cause}`
+  const { detail } = describeStage(status)
+  const message = `the URL is saved, but the storage witness isn't set up yet${detail === null ? "" : `: ${detail}`}`
   return new QuorateError("NO_QUORUM", "retryable", message, { hint })
 }

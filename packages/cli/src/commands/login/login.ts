@@ -26,6 +26,7 @@ import { cliUsageError } from "../../failure.ts"
 import { parseNameValueOptions, readFile, readInput } from "../../input.ts"
 import { durationText, untilText } from "../../terminal/text.ts"
 import { expireTokensOnce } from "../../programs-after-login.ts"
+import { offerFallback } from "../devices/offer-fallback.ts"
 import { accountNotes } from "./account-notes.ts"
 import { readProfileIssuer, defaultRedirectUri, withAnyPort } from "./redirect.ts"
 import {
@@ -59,10 +60,14 @@ export interface LoggedIn {
   readonly notes: readonly string[]
   /** What the token's expiry depends on, if it is only an upper bound. */
   readonly assumption?: string
+  readonly status: ClusterStatus
 }
 
 export async function login(context: Context, options: LoginOptions): Promise<void> {
-  const { account, assumption, isStandby, notes, token } = await logInOrStandBy(context, options)
+  const { account, assumption, isStandby, notes, status, token } = await logInOrStandBy(
+    context,
+    options,
+  )
   notes.forEach((note) => context.output.note(note))
   const { epoch, expiresAt, generation } = token
   const left = expiresAt - Date.now()
@@ -78,6 +83,7 @@ export async function login(context: Context, options: LoginOptions): Promise<vo
       { ...answer, ...omitUndefined({ account }) },
       `${text} The access token is ${life}.`,
     )
+    await offerFallback(context, status, standbyLoginIn(context))
   }
 }
 
@@ -221,6 +227,7 @@ async function logIn(
   return {
     token,
     account,
+    status,
     notes: [...notes, ...old, ...about, ...(isUnbound ? [DPOP_IGNORED] : [])],
   }
 }

@@ -110,7 +110,10 @@ function addLogin(program: Command, context: () => Context): void {
       "--dpop",
       "request sender-constrained tokens (DPoP, RFC 9449), if the server requires them",
     )
-    .option("--standby", "create a second login for this device only, used while it has no quorum")
+    .option(
+      "--standby",
+      "create a second login for this device only, used while it can't reach the others",
+    )
     .option(
       "--import <file>",
       "import a token response with a refresh_token (RFC 6749 5.1); - for stdin",

@@ -33,7 +33,7 @@ import {
 } from "../../mcp-arguments.ts"
 import { invite as inviteTo } from "../devices/invite.ts"
 import { joinAndReport, type JoinCommandOptions, ticketOf } from "../devices/join.ts"
-import { offerFallback } from "../login/standby.ts"
+import { offerFallback } from "../devices/offer-fallback.ts"
 import { contextOf, loginFor, loginsAt, standbyLoginAt } from "./mcp-login.ts"
 
 export async function invite(

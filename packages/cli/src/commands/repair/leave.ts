@@ -4,7 +4,11 @@
  */
 
 import type { MemberStatus } from "#api/types"
-import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
+import {
+  type RequireConfirmation,
+  runWithConfirmation,
+  isInteractive,
+} from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import {
   FIND_DEVICES_MS,
@@ -17,11 +21,11 @@ import { quotedNames } from "#base/errors"
 export async function leave(context: Context): Promise<void> {
   const { output, profile, signal } = context
   requireProfile(profile)
-  await runWithConfirmation(context, process.stdin.isTTY !== true, (agree) =>
+  await runWithConfirmation(context, !isInteractive(), (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
-      const { members } = session.status()
-      agreeToLeave(members.find(({ self }) => self)?.id, members, agree)
+      const status = session.status()
+      agreeToLeave(status.members.find(({ self }) => self)?.id, status, agree)
       await session.leave()
     }),
   )
@@ -31,16 +35,32 @@ export async function leave(context: Context): Promise<void> {
   )
 }
 
+interface Cluster {
+  readonly members: readonly Pick<MemberStatus, "knowsOnly" | "name">[]
+  readonly storageWitness?: string | undefined
+}
+
 /** Has the user agree if another device is away and knows only the device that leaves. */
 export function agreeToLeave(
   going: string | undefined,
-  members: readonly Pick<MemberStatus, "knowsOnly" | "name">[],
+  status: Cluster,
   agree: RequireConfirmation,
 ): void {
+  const text = meetingText(going, status)
+  if (text !== null) agree(text)
+}
+
+/** Says which devices have to meet if this member leaves. Null if all know each other. */
+export function meetingText(
+  going: string | undefined,
+  { members, storageWitness }: Cluster,
+): string | null {
   const alone = members.filter(({ knowsOnly }) => knowsOnly !== undefined && knowsOnly === going)
-  if (alone.length === 0) return
+  if (alone.length === 0) return null
   const names = quotedNames(alone)
-  agree(
-    `${names} has been offline since before the other devices joined. Without the device that leaves, it may not find them again.\nTo prevent that, open ${names} once while all are running. Otherwise invite it again: quorate invite`,
-  )
+  const risk =
+    storageWitness === undefined
+      ? "it may not find them again"
+      : "it may get no tokens until it has met them, even with the storage witness"
+  return `${names} has been offline since before the other devices joined. Without the device that leaves, ${risk}.\nTo prevent that, open ${names} once while all are running. Otherwise invite it again: quorate invite`
 }

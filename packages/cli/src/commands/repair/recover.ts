@@ -76,7 +76,7 @@ function getsLoginUnseen({ capability, connected }: MemberStatus): boolean {
 }
 
 function keepQuestion({ name }: MemberStatus): string {
-  return `Should ${quote(name)} get the login if it comes back? Answer no if it was stolen, given away or removed earlier.`
+  return `Should ${quote(name)} stay a member, and get the login if it turns up after all? Answer no if it was stolen, given away or removed earlier.`
 }
 
 function isListed({ id }: MemberStatus, { members }: ClusterStatus): boolean {
@@ -129,11 +129,15 @@ export function previewText(preview: RecoverPreview, status: ClusterStatus, canE
     preview.holder !== null &&
       `${deviceName(preview.holder, status)} may have used the newest refresh token, so nothing is refreshed until \`quorate login\` or \`quorate takeover\`.`,
     canEnd && lost.length > 0 && RISK,
+    (status.standby === "ready" || status.standby === "active") && STANDBY_DELETED,
   ])
 }
 
+const STANDBY_DELETED =
+  "This device's standby login is deleted, but stays valid at the server until you revoke it in your account settings."
+
 const RISK =
-  "Only continue if they are permanently lost. They still have the login, and if one of them ever starts while this device is off, the server may revoke the login. Logging in again prevents that."
+  "Only continue if you don't expect them back. They still have the login, and if one of them ever starts while this device is off, the server may revoke the login. Logging in again prevents that."
 
 function doneText(
   preview: RecoverPreview,

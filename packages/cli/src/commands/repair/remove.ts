@@ -9,7 +9,7 @@ import { fingerprint, isStorageWitness, publicKeyFromMemberId } from "#admin/mem
 import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
-import { canAsk, runWithConfirmation } from "../../terminal/confirm.ts"
+import { canAsk, runWithConfirmation, isInteractive } from "../../terminal/confirm.ts"
 import { pendingRevocationText } from "../../terminal/status-text.ts"
 import { capitalized, timeOfDayText, linesText } from "../../terminal/text.ts"
 import { nextRefreshText } from "../../terminal/waiting.ts"
@@ -59,14 +59,14 @@ export async function remove(
   const { output, profile, signal } = context
   requireProfile(profile)
   // After a theft there is no time for a question.
-  const mayNotAsk = compromised || process.stdin.isTTY !== true
+  const mayNotAsk = compromised || !isInteractive()
   const done = await runWithConfirmation(context, mayNotAsk, (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
       const before = session.status()
       const member = memberMeant(meant, before.members)
       const keep = kept.map((device) => memberMeant(device, before.members).id)
-      agreeToLeave(member.id, before.members, agree)
+      agreeToLeave(member.id, before, agree)
       const expiresAtMs = before.expiresAt
       if (compromised) {
         const removal = await removeStolen(session, member, { keep, yes }, context)

@@ -174,7 +174,7 @@ function noQuorumText({ members, standby }: CostStatus): string {
     standby === "possible" || standby === "needed"
       ? " `quorate login --standby` keeps this device working without that risk."
       : ""
-  return `The cluster has no quorum. If ${other} has refreshed in the meantime, or is used before it has connected to this device again, the same refresh token is sent twice. That can make the server revoke the login for every device, and you have to log in again.${safer}`
+  return `Too few devices can be reached. If ${other} has refreshed in the meantime, or is used before it has connected to this device again, the same refresh token is sent twice. That can make the server revoke the login for every device, and you have to log in again.${safer}`
 }
 
 function costJson(cost: PossibleTakeOver): JsonObject {

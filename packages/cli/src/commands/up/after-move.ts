@@ -4,6 +4,7 @@
  * if no other device answers.
  */
 
+import { advise } from "#admin/advice"
 import { dateTimeText } from "../../terminal/text.ts"
 import { answered, canAsk } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
@@ -16,12 +17,13 @@ export async function askHowToResumeAfterMove(context: Context): Promise<void> {
   await withSession(context, async (session) => {
     await waitWhileAsking(session, context)
     const before = session.status()
-    const { members, restoredFrom } = before
+    const { members } = before
+    const step = advise(before).steps.find((one) => one.type === "take-over-unused")
     const mayRefresh = members.some(({ capability, self }) => self && capability === "full")
-    if (restoredFrom === undefined || !mayRefresh) return
+    if (step === undefined || !mayRefresh) return
     const question = [
       "The files of this device were moved here, or restored from a backup.",
-      `Has this or another device used the login after ${dateTimeText(restoredFrom)}? [Y/n]`,
+      `Has this or another device used the login after ${dateTimeText(step.sinceMs)}? [Y/n]`,
     ].join("\n")
     // Only a clear no may send the refresh token, unless another device has brought a newer one
     // meanwhile.

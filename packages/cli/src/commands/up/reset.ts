@@ -9,6 +9,7 @@ import { dirname, join } from "node:path"
 
 import { isQuorateError, retryableError, withErrorMessage, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
+import { isStorageWitness } from "#admin/members"
 import { adoptedPrograms } from "#gateway/programs"
 import { cliPrefixForProfile } from "#gateway/clients"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
@@ -19,6 +20,8 @@ import { hasRecord } from "#admin/settings"
 import type { ClusterStatus } from "#api/types"
 import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
+import { linesText } from "../../terminal/text.ts"
+import { meetingText } from "../repair/leave.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { REVOCATION_FAILED } from "../login/logout.ts"
 import { removeTokenFiles, TOKEN_FILE_NOTES_FOLDER } from "../../token-file.ts"
@@ -157,7 +160,13 @@ const othersOf = ({ cause, members }: ClusterStatus): ClusterStatus["members"] =
 function consequencesText(status: ClusterStatus): string {
   const others = othersOf(status)
   if (others.length > 0) {
-    return `This device leaves the login to ${quotedNames(others)}, and forgets it here.`
+    const devices = others.filter(({ id }) => !isStorageWitness(id))
+    const self = status.members.find((one) => one.self)
+    const meeting = meetingText(self?.id, status)
+    return linesText([
+      `This device leaves the login to ${quotedNames(devices)}, and forgets it here.`,
+      meeting,
+    ])
   }
   return status.generation > 0 && status.cause !== "removed"
     ? "No other device has this login: it is deleted here and revoked at the server, and you must log in again."

@@ -1,0 +1,91 @@
+/**
+ * Offers what the advice names for a device that couldn't work alone, and sets it up. The command
+ * has done its own work by then, so a failure here doesn't fail it.
+ */
+
+import { isQuorateError } from "#base/errors"
+import { advise, advisesStandbyLogin } from "#admin/advice"
+import type { ClusterStatus } from "#api/types"
+import type { Context } from "../../context.ts"
+import { answered, canAsk, confirmed } from "../../terminal/confirm.ts"
+import { precautionLines } from "../../terminal/next-steps.ts"
+import { explainStandby, type LogInStandby, STANDBY_CREATED } from "../login/standby.ts"
+import { setUpWitness } from "./witness.ts"
+
+const NEW_STORAGE = [
+  "This device gets no new tokens while it can't reach your other devices. A storage witness prevents that: an empty private git repository, through which two devices take turns. It holds only encrypted data.",
+  "Its URL, such as git@HOST:YOU/quorate.git, or Enter to skip:",
+].join("\n")
+
+const KNOWN_STORAGE = [
+  "Your devices use a storage witness, so that each works while the other is off.",
+  "Its URL, the same as on the other device, or Enter to skip:",
+].join("\n")
+
+/** Like {@link askForFallback}. If there is no question, the advice is printed instead. */
+export async function offerFallback(
+  context: Context,
+  status: ClusterStatus,
+  logIn: LogInStandby,
+): Promise<void> {
+  if (context.output.json || (await askForFallback(context, status, logIn))) return
+  for (const line of precautionLines(status)) context.output.note(line)
+}
+
+/** @returns false if there was no question. */
+export async function askForFallback(
+  context: Context,
+  status: ClusterStatus,
+  logIn: LogInStandby,
+): Promise<boolean> {
+  const advice = advise(status)
+  const [first] = advice.precautions
+  const lacksUrl = first?.type === "fix-storage" && first.problem === "not_configured"
+  if (!canAsk(context.output) || !(lacksUrl || first?.type === "add-fallback")) return false
+  // The setup of a storage witness needs the other device.
+  const mayAddStorage = lacksUrl || status.quorum
+  const { inAdvance } = advisesStandbyLogin(advice)
+  if (mayAddStorage && (await askForStorage(context, lacksUrl ? KNOWN_STORAGE : NEW_STORAGE)))
+    return true
+  if (inAdvance && (await askForStandby(context, status, logIn))) return true
+  if (!mayAddStorage && !inAdvance) return false
+  context.output.note("to be asked again: quorate up")
+  return true
+}
+
+/** Asks until a URL works. @returns false if the user skips it. */
+async function askForStorage(context: Context, firstQuestion: string): Promise<boolean> {
+  for (let question = firstQuestion; ; question = "Another URL, or Enter to skip:") {
+    const url = await answered(question, context.signal)
+    if (url === "") return false
+    if (await attempt(context, async () => [(await setUpWitness(context, url)).text])) return true
+  }
+}
+
+async function askForStandby(
+  context: Context,
+  status: ClusterStatus,
+  logIn: LogInStandby,
+): Promise<boolean> {
+  const question = `${explainStandby(status)}\nCreate a standby login now?`
+  if (!(await confirmed(question, context.signal))) return false
+  return attempt(context, async () => {
+    const notes = await logIn()
+    return notes.length > 0 ? notes : [STANDBY_CREATED]
+  })
+}
+
+/** Prints the notes that `work` returns, or its error. @returns true if it succeeded. */
+async function attempt(
+  { output, signal }: Context,
+  work: () => Promise<readonly string[]>,
+): Promise<boolean> {
+  try {
+    for (const note of await work()) output.note(note)
+    return true
+  } catch (error) {
+    if (!isQuorateError(error) || signal.aborted) throw error
+    output.fail(error)
+    return false
+  }
+}

@@ -1,0 +1,273 @@
+/**
+ * Decides what the user is told to do. Banners, errors, `ensureLogin`, and the CLI's reports and
+ * offers only put this advice into words. It follows two rules:
+ *
+ * 1. The step that removes the real cause comes first.
+ * 2. No step is known to end the login. One that may end it comes last, and states its condition.
+ */
+
+import { isStorageWitness } from "../state/member-id.ts"
+import type {
+  Advice,
+  AdviceMember,
+  AdviceStatus,
+  Circumstances,
+  Precaution,
+  Step,
+} from "./advice-types.ts"
+import { devicesThatCanLogIn } from "./permissions.ts"
+import { reasonOf } from "./reason.ts"
+import { EN } from "./texts-en.ts"
+import type { Reason } from "./texts.ts"
+
+export function advise(status: AdviceStatus, circumstances: Circumstances = {}): Advice {
+  const reason = reasonFor(status)
+  const lacksQuorum = reason === "no_quorum" || (status.quorum === false && NEEDS_LOGIN.has(reason))
+  const storageProblem = lacksQuorum && !isThirdDevice(status) ? storageProblemOf(status) : null
+  const steps = stepsFor(status, reason, storageProblem)
+  const isTold = storageProblem !== null && steps.length > 0
+  const precautions = precautionsFor(status, circumstances).filter(
+    ({ type }) => !isTold || type !== "fix-storage",
+  )
+  return { reason, storageProblem, steps, precautions }
+}
+
+/** Returns the status as it is for a caller that has waited in vain, however old the status is. */
+export function afterWaiting<T extends AdviceStatus>(status: T): T {
+  if (status.stage === "relogin") return status
+  const cause = status.cause ?? (status.quorum === false ? "no_quorum" : null)
+  return { ...status, stage: "connecting", cause }
+}
+
+/**
+ * False if a second login is known to revoke the shared one, or if the user may have chosen a
+ * storage witness for that reason.
+ */
+export function allowsStandbyLogin({
+  singleGrant,
+  storageWitness,
+}: Pick<AdviceStatus, "singleGrant" | "storageWitness">): boolean {
+  return singleGrant !== true && storageWitness === undefined
+}
+
+/** Returns whether a standby login is advised: to get a token now, or to be prepared. */
+export function advisesStandbyLogin({ precautions, steps }: Advice): {
+  readonly now: boolean
+  readonly inAdvance: boolean
+} {
+  return {
+    now: steps.some(({ type }) => type === "standby-login"),
+    inAdvance: precautions.some((one) => one.type === "add-fallback" && one.allowsStandby),
+  }
+}
+
+/** True if two devices and the storage witness are the voters, so that each refreshes alone. */
+export function hasVotingStorage({ members }: Pick<AdviceStatus, "members">): boolean {
+  const voters = members.filter(isVoter)
+  const devices = voters.filter(isFull)
+  return voters.length === 3 && devices.length === 2 && voters.some(isStorage)
+}
+
+// -- the cause ----------------------------------------------------------------------------------
+
+const NEEDS_LOGIN: ReadonlySet<Reason | null> = new Set([
+  "never_logged_in",
+  "logged_out",
+  "login_ended",
+])
+
+function reasonFor(status: AdviceStatus): Reason | null {
+  const { cause, stage, standby } = status
+  if (cause !== null) return reasonOf(stage, cause)
+  if (standby !== "needed") return null
+  // A caller has rejected a token that is still valid.
+  return absentHolders(status).length > 0 ? "holder_away" : "no_quorum"
+}
+
+function storageProblemOf(status: AdviceStatus): string | null {
+  const { members, storageWitness = "ok" } = status
+  if (storageWitness === "ok" || storageWitness === "pending") return null
+  // The object is encrypted for a new device only from the next write on.
+  if (storageWitness === "unreadable" && isThirdDevice(status)) return null
+  // Only a device that may refresh ever uses the storage.
+  return members.some((one) => one.self && !isFull(one)) ? null : storageWitness
+}
+
+// -- what to do now -----------------------------------------------------------------------------
+
+function stepsFor(
+  status: AdviceStatus,
+  reason: Reason | null,
+  storageProblem: string | null,
+): readonly Step[] {
+  const { copied, inDoubtSince = null, stage, standby, stopsAt } = status
+  if (reason === null) return copied === true ? [{ type: "invite-copy" }] : []
+  const works = stage !== "connecting" && stage !== "relogin" && stopsAt === undefined
+  // This quorum doesn't return by itself, even if tokens still come without it.
+  const isStuck = reason === "no_quorum" && isSoleVoterRestored(status)
+  if (works && standby !== "needed" && !isStuck) return []
+  // The storage is intact, and only another device can bring this one up to date.
+  if (storageProblem === "device_behind") return stepsAfterRestore(status)
+  // The cause of an in-doubt refresh may be the server's last response.
+  const isInDoubt = stage !== "relogin" && reason !== "restored" && inDoubtSince !== null
+  const steps = [
+    ...(storageProblem === null ? [] : [{ type: "fix-storage", problem: storageProblem } as const]),
+    ...stepsForSharedLogin(status, isInDoubt ? "in_doubt" : reason),
+  ]
+  const wouldHelp = standby === "possible" || standby === "needed"
+  return wouldHelp && allowsStandbyLogin(status)
+    ? steps.toSpliced(1, 0, { type: "standby-login" })
+    : steps
+}
+
+function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Step[] {
+  const logIn: Step = { type: "log-in", devices: devicesThatCanLogIn(status.members) }
+  const holders = absentHolders(status)
+  const openHolder: readonly Step[] =
+    holders.length === 0 ? [] : [{ type: "open-holder", devices: holders }]
+  // A login needs a quorum, like a refresh.
+  if (NEEDS_LOGIN.has(reason))
+    return status.quorum === false ? stepsWithoutQuorum(status).toSpliced(1, 0, logIn) : [logIn]
+  if (reason === "no_quorum") return stepsWithoutQuorum(status)
+  if (reason === "restored") return stepsAfterRestore(status)
+  if (reason === "removed") return [{ type: "join-again" }]
+  if (reason === "login_awaited") return [logIn]
+  if (reason === "stuck" || reason === "spent_elsewhere") return [...openHolder, logIn]
+  if (reason === "in_doubt" || reason === "holder_away")
+    return [...openHolder, logIn, { type: "take-over" }]
+  if (REFUSED.has(reason)) return [{ type: "usual-action" }, { type: "retry" }]
+  if (Object.hasOwn(EN.actions, reason)) return [{ type: "usual-action" }]
+  // The token still works, but no new one will come by itself.
+  if (status.stopsAt !== undefined) return [...openHolder, logIn]
+  // Nothing is planned, for example because the device has just joined.
+  return status.stage === "connecting" && status.nextAttemptAt === null ? [{ type: "retry" }] : []
+}
+
+/** The server rejects the client or the request. It may accept them the next time. */
+const REFUSED: ReadonlySet<Reason> = new Set([
+  "client_refused",
+  "grant_refused",
+  "request_refused",
+  "unclear_refusal",
+  "refused_here",
+])
+
+function stepsWithoutQuorum(status: AdviceStatus): readonly Step[] {
+  // A recovery would end the login on a device that joined while this one was offline.
+  if (status.callers !== undefined) return [{ type: "wait-for-caller" }]
+  const others = otherDevices(status)
+  const restored = others.filter(({ isRestored }) => isRestored === true)
+  if (restored.length > 0) {
+    const type = mayRefresh(status) ? "recover-for-restored" : "recover-on-restored"
+    return [{ type, devices: namesOf(restored.slice(0, 1)) }]
+  }
+  const away = others.filter(({ connected }) => !connected)
+  // A device that sleeps may still look connected.
+  if (away.length === 0)
+    return others.length === 0 ? [] : [{ type: "open", devices: namesOf(others) }]
+  const devices = namesOf(away)
+  const hasStorage = status.storageWitness !== undefined
+  const isMinority = away.length > 1 && away.length === others.length && !hasStorage
+  return [
+    // The device that wrote an unreadable object may have replaced those that this one knows.
+    status.storageWitness === "unreadable" ? { type: "meet" } : { type: "open", devices },
+    ...(isMinority ? [{ type: "join-network" } as const] : []),
+    { type: "find-devices" },
+    { type: hasStorage ? "recover-lost-with-storage" : "recover-lost", devices },
+    { type: "remove-stolen", devices },
+  ]
+}
+
+function stepsAfterRestore(status: AdviceStatus): readonly Step[] {
+  const { restoredFrom, storageWitness } = status
+  const others = otherDevices(status)
+  const devices = namesOf(others)
+  const open: Step = { type: "open", devices }
+  // Through a storage witness, the other device refreshes without its user knowing.
+  const refreshesAlone = storageWitness !== undefined && others.some(isFull)
+  if (restoredFrom !== undefined && !refreshesAlone)
+    return [open, { type: "take-over-unused", sinceMs: restoredFrom }, { type: "log-in-if-alone" }]
+  if (others.length === 0) return [open, { type: "recover-elsewhere", devices }]
+  if (!others.some(isFull)) return [{ type: "recover-without-peer" }]
+  const there = others.filter((one) => one.connected && isFull(one))
+  if (there.some(({ isRestored }) => isRestored === true)) return [{ type: "recover-last-used" }]
+  return there.length === 0
+    ? [open, { type: "recover-lost", devices }]
+    : [{ type: "recover-elsewhere", devices: namesOf(there) }]
+}
+
+// -- what to do in advance ----------------------------------------------------------------------
+
+function precautionsFor(status: AdviceStatus, circumstances: Circumstances): readonly Precaution[] {
+  const { cause, fallbackAdvice, standbyRisk, storageWitness } = status
+  const { isInviting = false, lacksFallback = fallbackAdvice !== undefined } = circumstances
+  if (cause === "removed" || !mayRefresh(status)) return []
+  if (storageWitness !== undefined)
+    return cause === "restored" ? [] : precautionsWithStorage(status, isInviting)
+  const others = otherDevices(status)
+  // An always-on witness is the fallback that the user has chosen.
+  if (others.some(({ capability }) => capability === "witness")) return []
+  // The only voter needs one too, because it hands its vote to another full member when it closes.
+  if (!others.some((one) => isFull(one) || isVoter(one)))
+    return isInviting ? [{ type: "prepare-inviter", devices: [] }] : []
+  if (!lacksFallback) return []
+  const isRisky =
+    standbyRisk === "limit" || standbyRisk === "suspected" || fallbackAdvice === "witness"
+  return [{ type: "add-fallback", allowsStandby: allowsStandbyLogin(status) && !isRisky }]
+}
+
+function precautionsWithStorage(status: AdviceStatus, isInviting: boolean): readonly Precaution[] {
+  const problem = storageProblemOf(status)
+  const peers = otherDevices(status).filter(isFull)
+  const voters = peers.filter(isVoter)
+  const isComplete = hasVotingStorage(status)
+  const strangers = voters.filter(
+    ({ connected, lastSeen }) => !connected && (isInviting || lastSeen === null),
+  )
+  const leaders = peers.filter(({ id }) => id === status.leader)
+  const candidates: readonly (readonly [applies: boolean, Precaution])[] = [
+    [problem !== null, { type: "fix-storage", problem: problem ?? "" }],
+    [isInviting, { type: "prepare-newcomer", devices: [] }],
+    [peers.length === 0 && !isInviting, { type: "invite", devices: [] }],
+    [
+      peers.length > 0 && !isComplete && problem === null,
+      // Only the leader gives the storage its vote, and only if it has the URL.
+      { type: "finish-setup", devices: namesOf(leaders) },
+    ],
+    [strangers.length > 0, { type: "meet", devices: namesOf(strangers) }],
+    [isThirdDevice(status), { type: "stay-near", devices: namesOf(voters) }],
+  ]
+  return candidates.flatMap(([applies, precaution]) => (applies ? [precaution] : []))
+}
+
+// -- the members --------------------------------------------------------------------------------
+
+const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
+const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
+const isStorage = ({ id }: AdviceMember): boolean => isStorageWitness(id)
+const namesOf = (members: readonly AdviceMember[]): readonly string[] =>
+  members.map(({ name }) => name)
+
+/** The storage witness can't be opened, stolen or restored like a device. */
+function otherDevices({ members }: AdviceStatus): readonly AdviceMember[] {
+  return members.filter((one) => !one.self && !isStorage(one))
+}
+
+function mayRefresh({ members }: AdviceStatus): boolean {
+  return members.some((one) => one.self && isFull(one))
+}
+
+function isThirdDevice(status: AdviceStatus): boolean {
+  return hasVotingStorage(status) && status.members.some((one) => one.self && !isVoter(one))
+}
+
+function isSoleVoterRestored({ members }: AdviceStatus): boolean {
+  const voters = members.filter(isVoter)
+  return voters.length === 1 && voters[0]?.isRestored === true
+}
+
+/** The devices that may have the newer token. Opening one that is connected would not help. */
+function absentHolders(status: AdviceStatus): readonly string[] {
+  const { suspects } = status
+  return namesOf(otherDevices(status).filter((one) => !one.connected && suspects.includes(one.id)))
+}

@@ -1,0 +1,33 @@
+/** Follows the setup of a storage witness, from the check of the storage until it votes. */
+
+import { isStorageWitness } from "../core/refresh/state/member-id.ts"
+import { advise, hasVotingStorage } from "../core/refresh/status/advice.ts"
+import type { ClusterStatus, Session, WitnessSetup } from "./types.ts"
+import { waitUntil } from "./wait-for-status.ts"
+
+/** The admission and the changes of the voters take several writes to the storage, in ms. */
+const SETUP_MS = 60_000
+
+/**
+ * Waits for the three voters, unless the user has to do something on another device first.
+ *
+ * @param before the status before this device had the URL.
+ */
+export async function waitForWitness(
+  session: Pick<Session, "status">,
+  before: ClusterStatus,
+  signal: AbortSignal,
+): Promise<WitnessSetup> {
+  // Only a device that has the URL can have added the witness.
+  const hasPeerUrl = before.storageWitness === "not_configured"
+  const stateOf = (status: ClusterStatus): WitnessSetup["type"] => {
+    if (status.storageWitness === "ok" && hasVotingStorage(status)) return "complete"
+    const [next] = advise(status).precautions
+    const isLedElsewhere = next?.type === "finish-setup" && next.devices.length > 0
+    const needsDevice = next?.type === "invite" || (isLedElsewhere && !hasPeerUrl)
+    const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))
+    return isLoaded && needsDevice ? "needs-other-device" : "pending"
+  }
+  await waitUntil(session, signal, SETUP_MS, (status) => stateOf(status) !== "pending")
+  return { type: stateOf(session.status()) }
+}

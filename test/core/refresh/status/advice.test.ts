@@ -1,0 +1,120 @@
+// The advice for each situation. Every banner, error, report and offer is derived from it.
+
+import { describe, expect, test } from "vitest"
+
+import { STORAGE_WITNESS_KEY } from "../../../../src/core/refresh/state/member-id.ts"
+import type {
+  AdviceStatus,
+  Circumstances,
+  Precaution,
+  Step,
+} from "../../../../src/core/refresh/status/advice-types.ts"
+import { advise } from "../../../../src/core/refresh/status/advice.ts"
+import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
+import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
+
+type Changes = Partial<AdviceStatus> & Circumstances
+
+/** The first is this device. `*` marks a learner, `?` an absent member, and `!` one never met. */
+function members(list: string): Changes {
+  const capabilities = { storage: "witness", server: "witness", tv: "owner-only" } as const
+  return {
+    members: list.split(" ").map((word, at) => {
+      const name = word.replaceAll(/\W/g, "")
+      return {
+        id: name === "storage" ? `${STORAGE_WITNESS_KEY}.1` : name,
+        name,
+        self: at === 0,
+        role: word.startsWith("*") ? "learner" : "voter",
+        capability: capabilities[name as keyof typeof capabilities] ?? "full",
+        connected: !/[?!]/.test(word),
+        lastSeen: word.endsWith("!") ? null : 1,
+      }
+    }),
+  }
+}
+
+const READY = { stage: "ready", cause: null, suspects: [], quorum: true, leader: "desk" } as const
+const PAIR = { ...members("*laptop desk"), lacksFallback: true }
+const NO_QUORUM = { stage: "connecting", cause: "no_quorum", quorum: false, leader: null } as const
+const ALONE = { ...PAIR, ...members("*laptop desk?"), ...NO_QUORUM, standby: "needed" }
+const APART = { ...members("laptop desk? storage"), storageWitness: "ok", lacksFallback: true }
+const OUTAGE = { ...ALONE, ...members("laptop desk? storage?"), storageWitness: "unreachable" }
+const LOGGED_OUT = { stage: "relogin", cause: "logged_out", lacksFallback: false } as const
+const RESTORED = { ...NO_QUORUM, cause: "restored", restoredFrom: 1, standby: undefined }
+const LOCKED = { stage: "connecting", cause: "holder_away", suspects: ["desk"] } as const
+const LAST_RESORTS = "find-devices, recover-lost desk, remove-stolen desk"
+const WITH_STORAGE = "find-devices, recover-lost-with-storage desk, remove-stolen desk"
+
+function words(list: readonly (Precaution | Step)[]): string {
+  const wordsOf = (one: Precaution | Step): readonly string[] => {
+    if (one.type === "add-fallback") return [one.allowsStandby ? "witness or standby" : "witness"]
+    return [one.type, ...("devices" in one ? one.devices : "problem" in one ? [one.problem] : [])]
+  }
+  return list.map((one) => wordsOf(one).join(" ")).join(", ")
+}
+
+// oxfmt-ignore
+const TABLE: readonly (readonly [situation: string, Changes, steps: string, precautions: string])[] = [
+  ["the only device", { ...PAIR, ...members("laptop") }, "", ""],
+  ["an inviter", { ...members("laptop"), isInviting: true }, "", "prepare-inviter"],
+  ["one of two devices", PAIR, "", "witness or standby"],
+  ["a device with a fallback", { ...PAIR, lacksFallback: false }, "", ""],
+  ["a server where it depends on a setting", { ...PAIR, standbyRisk: "setting" }, "", "witness or standby"],
+  ["a single grant", { ...PAIR, singleGrant: true }, "", "witness"],
+  ["a suspected single grant", { ...PAIR, standbyRisk: "suspected" }, "", "witness"],
+  ["a limit of logins", { ...PAIR, standbyRisk: "limit" }, "", "witness"],
+  ["the only voter beside a reader", { ...PAIR, ...members("laptop *tv") }, "", ""],
+  ["a reader", { ...PAIR, ...members("*tv desk") }, "", ""],
+  ["an always-on witness", { ...PAIR, ...members("laptop desk server") }, "", ""],
+
+  ["no quorum", ALONE, `open desk, standby-login, ${LAST_RESORTS}`, "witness or standby"],
+  ["no quorum at a single grant", { ...ALONE, singleGrant: true }, `open desk, ${LAST_RESORTS}`, "witness"],
+  ["a standby login in use", { ...ALONE, stage: "ready", standby: "active", lacksFallback: false }, "", ""],
+  ["a logout", { ...PAIR, ...LOGGED_OUT }, "log-in", ""],
+  ["a logout, seen by a reader", { ...members("*tv desk"), ...LOGGED_OUT }, "log-in desk", ""],
+  ["a logout without a quorum", { ...ALONE, ...LOGGED_OUT }, `open desk, standby-login, log-in, ${LAST_RESORTS}`, ""],
+  ["a removed device", { ...OUTAGE, stage: "relogin", cause: "removed", standby: undefined }, "join-again", ""],
+  ["a moved profile", { ...ALONE, ...RESTORED, lacksFallback: false }, "open desk, take-over-unused, log-in-if-alone", ""],
+
+  ["a storage witness that works", APART, "", ""],
+  ["an outage of the storage", OUTAGE, `fix-storage unreachable, open desk, ${WITH_STORAGE}`, ""],
+  ["an outage while the devices are together", { ...APART, ...members("laptop desk storage?"), storageWitness: "denied" }, "", "fix-storage denied"],
+  ["an outage after a logout", { ...OUTAGE, ...LOGGED_OUT }, `fix-storage unreachable, open desk, log-in, ${WITH_STORAGE}`, ""],
+  ["a storage that is still loading", { ...OUTAGE, storageWitness: "pending" }, `open desk, ${WITH_STORAGE}`, ""],
+  ["an object of an unknown device", { ...OUTAGE, storageWitness: "unreadable" }, `fix-storage unreadable, meet, ${WITH_STORAGE}`, ""],
+  ["a sleep during a refresh", { ...APART, ...LOCKED, standby: "needed" }, "open-holder desk, log-in, take-over", ""],
+  ["a restored profile", { ...OUTAGE, ...RESTORED, storageWitness: "pending" }, "open desk, recover-lost desk", ""],
+  ["a restore that only the storage shows", { ...OUTAGE, storageWitness: "device_behind" }, "open desk, recover-lost desk", ""],
+
+  ["a storage for one device", { ...APART, ...members("laptop *storage") }, "", "invite"],
+  ["a leader without the URL", { ...APART, ...members("*laptop desk *storage") }, "", "finish-setup desk"],
+  ["a leader that adds the votes", { ...APART, ...members("laptop desk *storage"), leader: "laptop" }, "", "finish-setup"],
+  ["a device without the URL", { ...APART, storageWitness: "not_configured" }, "", "fix-storage not_configured"],
+  ["a reader without the URL", { ...members("*tv desk laptop storage?"), storageWitness: "not_configured" }, "", ""],
+  ["an inviter whose partner is off", { ...APART, isInviting: true }, "", "prepare-newcomer, meet desk"],
+  ["a third device", { ...APART, ...members("*new laptop desk! storage") }, "", "meet desk, stay-near laptop desk"],
+  ["a device that has replaced another", { ...APART, ...members("new desk! storage") }, "", "meet desk"],
+]
+
+describe.each(TABLE)("%s", (_, { isInviting, lacksFallback, ...changes }, steps, precautions) => {
+  const status: AdviceStatus = { ...READY, members: [], ...changes }
+  const advice = advise(status, {
+    isInviting: isInviting ?? false,
+    lacksFallback: lacksFallback ?? false,
+  })
+
+  test("gets its advice", () => {
+    expect([words(advice.steps), words(advice.precautions)]).toEqual([steps, precautions])
+  })
+
+  test.each(["en", "zh-Hans"] as const)("gets a banner in %s that agrees", (language) => {
+    const banner = describeStage(status, stageTexts(language))
+
+    expect(banner.button !== undefined).toBe(steps.includes("standby-login"))
+    expect(banner.action !== null).toBe(steps !== "")
+    expect(Object.values({ ...banner, advice: banner.advice?.text }).join()).not.toMatch(
+      /[{}]|quorum|leader|voter|learner/,
+    )
+  })
+})
