@@ -105,7 +105,7 @@ export class ClusterLogin {
 
   restored(): void {
     const { state } = this.#options.replicatedLog.parts.stateMachine
-    this.runner.targets.restored()
+    this.runner.targets.stateChanged()
     this.runner.decide({ type: "restored", state })
   }
 
@@ -114,10 +114,6 @@ export class ClusterLogin {
     const { pair } = this.#options.replicatedLog.parts.stateMachine.state
     if (!this.runner.planner.hasSuccessorOf(pair))
       this.runner.decide({ type: "found-pairs", results: [result] })
-  }
-
-  needsEntries(): boolean {
-    return this.runner.targets.needsEntries
   }
 
   compacted(): void {

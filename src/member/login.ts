@@ -261,7 +261,7 @@ export class LoginCommands {
 
   previewTakeOver(quorum: boolean, hasPrevious: boolean): TakeOverPreview {
     if (this.isLoggedOut() || this.isWithheld()) return { type: "hopeless" }
-    return previewTakeOver(this.#stateMachine.state, this.#options.self, quorum, hasPrevious)
+    return previewTakeOver(this.#stateMachine.planned(), this.#options.self, quorum, hasPrevious)
   }
 
   /**

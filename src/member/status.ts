@@ -323,7 +323,7 @@ function unlessEmpty<T>(list: readonly T[]): readonly T[] | undefined {
 function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" | "irreplaceable"> {
   const { clock, replicatedLog, run, runner, self, server, stateMachine, voting } = options
   const { config, leader, term } = runner.status
-  const { state } = stateMachine
+  const state = stateMachine.planned()
   // Until this member has heard from a leader, what it knows about the others is older than its own
   // start.
   const isCurrent =

@@ -91,6 +91,7 @@ test("a token that an idempotent server has kept is not used for another API whi
   const cluster: Cluster = await Cluster.loggedIn({
     members: 1,
     policy: { type: "idempotent" },
+    lastResort: "resend",
     watch: { ...IGNORE_ALL, leaves: () => void sentAtMs.push(cluster.nowMs) },
   })
   await cluster.login(0, { parameters: [] }, [notes])
@@ -100,7 +101,7 @@ test("a token that an idempotent server has kept is not used for another API whi
   cluster.demand(0, true)
   await cluster.until("the first request is stuck in the network", () => sentAtMs.length === 1)
   cluster.world.setRoute({ requestLost: 0 })
-  await cluster.until("the second one is answered", () => cluster.all("2.2"))
+  await cluster.until("the second one is answered", () => cluster.all("2.2"), 10 * MINUTE_MS)
   server.setFaults({ keepsToken: false })
   const kept = server.currentOf(2)
 

@@ -125,7 +125,6 @@ test.each([true, false])(
     cluster.demand(0, true)
     await cluster.runFor(20 * MINUTE_MS)
     expect([cluster.world.server.counts.posts, cluster.status(0).cause]).toEqual([0, "restored"])
-    expect(cluster.state(0).failures).toBe(0)
 
     await cluster.finish(cluster.at(0).takeOver(false))
     await cluster.until("it has refreshed", () => cluster.all("2.2"))

@@ -82,7 +82,7 @@ test("a member that takes over a lost request repeats it exactly, whatever its o
   const sent: (string | null | undefined)[] = []
   const leaves = ({ api }: Sending): void => void sent.push(api)
   const cluster = await loggedIn({
-    policy: { type: "idempotent" },
+    policy: { type: "multi-use" },
     watch: { ...IGNORE_ALL, leaves },
   })
   const member = cluster.member(1)
@@ -115,7 +115,7 @@ async function lostInARow(deadly: number) {
   }
   const cluster = await loggedIn({
     lifetimeSeconds: 3_600,
-    policy: { type: "idempotent" },
+    policy: { type: "multi-use" },
     watch: { ...IGNORE_ALL, leaves: (one) => leaves(one) },
   })
   await cluster.runFor(12 * MINUTE_MS)
@@ -168,7 +168,7 @@ test("if the sender of a lost request is removed, the next member repeats the re
   const sent: (string | null | undefined)[] = []
   const leaves = ({ api }: Sending): void => void sent.push(api)
   const cluster = await loggedIn({
-    policy: { type: "idempotent" },
+    policy: { type: "multi-use" },
     watch: { ...IGNORE_ALL, leaves },
   })
   const [, holder] = cluster.members

@@ -18,7 +18,6 @@ const VERDICTS: Readonly<Record<SendVerdict, true>> = {
   "already-granted": true,
   "already-rejected": true,
   "maybe-spent": true,
-  "different-request": true,
   "spent-by-peer": true,
 }
 

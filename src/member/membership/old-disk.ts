@@ -14,7 +14,6 @@ import {
   type Epoch,
   isOlder,
   NO_LOCK,
-  type TokenPair,
   type TokenVersion,
   type MemberId,
 } from "../../core/refresh/types.ts"
@@ -119,14 +118,8 @@ export class StaleDiskGuard {
    * True if sending the disk's refresh token could get the login revoked, should the disk be old.
    */
   get hasLoginToLose(): boolean {
-    const disk = this.#options.carryOver.readDisk()
-    const { pair, provider } = disk.state
-    return pair !== null && (!allowsTakeover(provider) || dependsOnTarget(disk, pair))
-  }
-
-  /** True if the server tolerates only a repetition of a request that this disk may have lost. */
-  mayLackTarget(pair: TokenPair): boolean {
-    return this.holds(pair) && dependsOnTarget(this.#options.stateMachine, pair)
+    const { pair, provider } = this.#options.carryOver.readDisk().planned()
+    return pair !== null && !allowsTakeover(provider)
   }
 
   /**
@@ -218,12 +211,4 @@ export class StaleDiskGuard {
     if (mark.token.epoch === carryOver.readDisk().state.epoch) this.#token = mark.token
     else writeMark(storage, { type: "none" })
   }
-}
-
-/** Each API of a login has its own idempotency key, and the server takes another key for reuse. */
-function dependsOnTarget(stateMachine: StateMachine, pair: TokenPair): boolean {
-  if (stateMachine.state.provider?.settings.replayPolicy.type !== "idempotent") return false
-  // A hardened cluster's keys aren't loaded yet at the start.
-  const box = stateMachine.accessBox(pair)
-  return box === null || (box.targets ?? []).length > 0
 }

@@ -123,6 +123,7 @@ function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void 
         : wrapKeysForNewMember(whole.state, whole.keyring, { ...me, id }),
     isRestored: oldDisk.hasLostLog || waitsToRejoin,
     awaitsLogin,
+    dependsOnApi: whole.dependsOnApi(),
     atMs: server.nowMs(),
   })
   const newState = withAuditLine(options, whole.state, state, id)

@@ -51,7 +51,7 @@ export async function remove(
       throw new QuorateError("NOT_A_MEMBER", "usage", `${quote(id)} is not a member`)
     }
     throwIfForbiddenHere("remove it", stateMachine.devices())
-    if (isRemovalRisky(stateMachine.state, toRemove.id) && !holderIsGone)
+    if (isRemovalRisky(stateMachine.planned(), toRemove.id) && !holderIsGone)
       throw mayRefresh(toRemove.name)
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
     const verdict = await proposals.submit(entry)

@@ -27,8 +27,6 @@ export interface LogListener {
   checkPair(): boolean
   /** Callers have had time to get the new pair, so less urgent work may follow. */
   pairSettled(): void
-  /** True if the entries tell something that a snapshot of the present state would lose. */
-  needsEntries(): boolean
   /** A snapshot has replaced the entries that led to the current pair. */
   compacted(): void
   /** The current pair is unusable, and this result can replace it. See `PreviousTokens`. */

@@ -132,20 +132,19 @@ export class Snapshots {
   /**
    * @param isForced takes a snapshot even without new entries. The previous pair was dropped, so
    *   the snapshot holds less.
-   * @returns false if the log couldn't be replaced. The member has stopped, or still needs the
-   *   entries. Or it isn't a full member and no full one vouches for the newest change of the
-   *   members yet, so that a member that was away would reject its snapshot.
+   * @returns false if the log couldn't be replaced. The member has stopped. Or it isn't a full
+   *   member and no full one vouches for the newest change of the members yet, so that a member
+   *   that was away would reject its snapshot.
    */
   #takeSnapshot(isForced = false): boolean {
-    const { crypto, listener, runner, self, stateMachine } = this.#options
+    const { crypto, runner, self, stateMachine } = this.#options
     const { state } = stateMachine
     const { applied, snapshotIndex } = runner.status
     // The state after its own removal lacks the keys that open the pair it may have to hand in.
     if (runner.isClosed || wasRemoved(state, self)) return false
     if (applied <= snapshotIndex && !isForced) return true
     this.#isPostponed =
-      listener.needsEntries() ||
-      (!isFullMember(state, self) && !isConfirmedBy(keysOfMembers(state).full, state, crypto))
+      !isFullMember(state, self) && !isConfirmedBy(keysOfMembers(state).full, state, crypto)
     if (this.#isPostponed) return false
     runner.input({ type: "compact", index: applied, data: stateMachine.snapshot() })
     return !runner.isClosed

@@ -142,7 +142,7 @@ export class JournalReader {
    */
   async read(): Promise<FoundInJournal> {
     const { worker, stateMachine } = this.#options
-    const { pair: currentPair, provider } = stateMachine.state
+    const { pair: currentPair, provider } = stateMachine.planned()
     const endpoint = this.#options.endpoint()
     const results: ResultEntry[] = []
     const refused: FoundInJournal["refused"][number][] = []

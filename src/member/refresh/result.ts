@@ -249,7 +249,7 @@ export class ResultBuilder {
    * the rejection of the second request counts for both.
    */
   #isHarmlessRefusal(outcome: Outcome): boolean {
-    const { provider, lock } = this.#options.stateMachine.state
+    const { provider, lock } = this.#options.stateMachine.planned()
     const isRefusal = outcome.type === "retry-later" && outcome.refusal !== undefined
     const isHarmless = allowsTakeover(provider)
     return isRefusal && isHarmless && lock?.doubt == null

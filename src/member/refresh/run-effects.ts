@@ -238,7 +238,7 @@ export class EffectRunner {
   #takeLock(key: string, entry: EntryOf<"lock">): void {
     const { sender, stateMachine, targets } = this.#options
     if (this.#isPaused) return this.#decide({ type: "proposal-ended", key, result: "refused" })
-    const target = targets.choose(entry.replaces)
+    const target = targets.choose()
     this.#events.lockRequested(entry)
     sender.connect()
     this.#propose(key, entry, (id) => sender.recordProposal(id), targets.suffix(target))

@@ -73,7 +73,6 @@ export interface PeerKnowledge {
 /** Knows the pairs that came from a restored disk. See `membership/old-disk.ts`. */
 export interface RestoredDisk {
   holds(pair: TokenPair): boolean
-  mayLackTarget(pair: TokenPair): boolean
 }
 
 /** What the planner and the effect runner know about an attempt. */
@@ -87,7 +86,6 @@ export interface Attempt<Result> extends SendConditions {
   /** The refresh lock. Null for a local fallback. */
   readonly lock: RefreshLock | null
   readonly endpoint: TokenEndpoint
-  readonly isSameRequest: boolean
   prepare(): Promise<RefreshRequest>
   /** Called in the same tick as the last decision. */
   send(request: RefreshRequest, history: SendHistory): Promise<Result>
@@ -189,9 +187,9 @@ function stateOf<Result>(
   history: SendHistory,
   inquiry: PeerCheckReceipt | null,
 ): SendState {
-  const { fallback, hasLeader, hasStandby, oldDisk, peerCheck, stateMachine } = gate
-  const { dead, provider } = stateMachine.state
-  const { hasConsent, isSameRequest, pair, lock } = attempt
+  const { fallback, hasLeader, hasStandby, peerCheck, stateMachine } = gate
+  const { dead, provider } = stateMachine.planned()
+  const { hasConsent, pair, lock } = attempt
   return {
     policy: provider?.settings.replayPolicy.type ?? null,
     fallback,
@@ -202,7 +200,6 @@ function stateOf<Result>(
     isCurrent: isCurrent(gate, attempt),
     isGrantDead: dead != null,
     isPaused: attempt.isPaused(),
-    isSameRequest: isSameRequest && (hasConsent || !oldDisk.mayLackTarget(pair)),
     journal: journalState(gate, attempt, history),
     peers: peerCheck.knowledge(pair, lock !== null, inquiry),
   }
@@ -223,7 +220,7 @@ function isCurrent(
 }
 
 function journalState(
-  { worker, oldDisk }: SendGate,
+  { worker, oldDisk, stateMachine }: SendGate,
   { pair, lock }: Attempt<unknown>,
   { granted, rejected, sends, unknownOutcomes }: SendHistory,
 ): JournalState {
@@ -232,11 +229,14 @@ function journalState(
   const logged = lock?.doubt?.sends ?? 0
   const lacksRequests = logged > UNKNOWN_SENDS && encodeSendCount(sends ?? 0) < logged
   const hasPlaceholders = lock?.doubt != null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 1
+  // If a lock was replaced or its holder removed, the log no longer says which API it was for.
+  const { pair: loggedPair, spenders } = stateMachine.state
+  const lacksApi = pair === loggedPair && spenders.length > 0 && stateMachine.dependsOnApi()
   return {
     isBusy: sends === null,
     response: granted?.outcome.type ?? rejected?.outcome.type ?? null,
     unknownOutcomes,
-    isIncomplete: lacksRequests || hasPlaceholders || oldDisk.holds(pair),
+    isIncomplete: lacksRequests || hasPlaceholders || lacksApi || oldDisk.holds(pair),
   }
 }
 

@@ -82,7 +82,6 @@ export class OfflineSender {
       endpoint,
       pair,
       lock: null,
-      isSameRequest: !this.#needsOtherTarget(pair),
       prepare: () => {
         const { refreshToken, terms: refreshParameters } =
           this.#options.stateMachine.refreshSecret(pair)
@@ -98,17 +97,6 @@ export class OfflineSender {
       },
       refuse: (refusal, history) => this.#refused(pair, refusal, history),
     }).finally(() => (this.#planned = null))
-  }
-
-  /**
-   * Without the lock, every request is for the login's first API. But an idempotent server only
-   * tolerates a second use of the token for the same API.
-   */
-  #needsOtherTarget(pair: TokenPair): boolean {
-    const { stateMachine, targets } = this.#options
-    const { dead, provider } = stateMachine.state
-    const isAtRisk = dead === null && provider?.settings.replayPolicy.type === "idempotent"
-    return isAtRisk && targets.isLockedForOther(pair)
   }
 
   /** True if this member is about to send the refresh token without the lock. */
@@ -135,7 +123,6 @@ export class OfflineSender {
       case "already-rejected":
         return ended({ type: "rejected", cause: refusal.response.outcome.cause })
       case "maybe-spent":
-      case "different-request":
         return ended({ type: "in-doubt", cause: SENT_BEFORE_CAUSE })
       case "worker-busy":
         return ended({ type: "unsent", cause: "courier_busy" })

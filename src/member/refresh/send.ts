@@ -205,7 +205,7 @@ export class RefreshSender {
     const isDialled = this.#lastRequest?.of === endpoint
     this.#lastRequest = { of: endpoint, url: request.url }
     if (!isDialled) this.connect()
-    const second = secondSendTiming(this.#options.stateMachine.state)
+    const second = secondSendTiming(this.#options.stateMachine.planned())
     if (second === null) return request
     const last = { ...second, request: await prepare() }
     // If only the newest pair is valid, a third request follows, because an older pair doesn't save
@@ -226,17 +226,16 @@ export class RefreshSender {
     this.#retryAfterMs = null
     if (pair === null || pair.generation !== lock.generation || endpoint === null)
       return this.checkJournal(lock, TOO_LATE)
-    const target = targets.ofLock(lock.number)
+    const target = targets.ofLock(lock.number) ?? null
     return sendIfAllowed(this.#options.gate, {
       ...permission,
       endpoint,
       pair,
       lock,
-      isSameRequest: target !== undefined && targets.maySend(target),
       prepare: () => {
-        const prepared = this.#preparedFor(pair, target ?? null)
+        const prepared = this.#preparedFor(pair, target)
         this.#prepared = null
-        return prepared ?? this.#prepare(endpoint, pair, target ?? null)
+        return prepared ?? this.#prepare(endpoint, pair, target)
       },
       send: (request) => {
         const attempt = lock.doubt === null ? 1 : this.#attemptOfResend(pair, lock)
@@ -273,6 +272,9 @@ export class RefreshSender {
         // A single lost request may be repeated by the replay policy. For any other history, the
         // count leaves the decision to the user.
         const isSingle = lock.doubt === null && unknownOutcomes === 1 && !gate.oldDisk.holds(pair)
+        // A request without the lock was for the first target. The next lock will name that one.
+        if (isSingle && targets.wasTriedWithoutLock() && targets.ofLock(lock.number) != null)
+          return builder.report(lock, { type: "unspent", cause: TOO_LATE })
         const sends = isSingle ? 1 : Math.max(UNKNOWN_SENDS, (lock.doubt?.sends ?? 0) + 1)
         return builder.doubt(lock, SENT_BEFORE_CAUSE, { sends })
       }
@@ -286,8 +288,7 @@ export class RefreshSender {
         return { type: "unsent", cause: "spent_elsewhere" }
       case "superseded":
       case "needs-lock":
-      case "different-request":
-        return gate.isOver() || targets.ofLock(lock.number) === undefined
+        return gate.isOver()
           ? { type: "unsent", cause: TOO_LATE }
           : this.checkJournal(lock, TOO_LATE)
     }

@@ -63,8 +63,6 @@ interface WantedToken extends TokenVersion {
   readonly target: TokenTarget | null
 }
 
-type LostLock = Pick<RefreshLock, "epoch" | "generation" | "proposal">
-
 /** Eight bytes in base64url. */
 const HASH_CHARACTERS = 11
 const TARGET_IN_PROPOSAL = new RegExp(`\\.\\d+\\.([\\w-]{${HASH_CHARACTERS}})$`)
@@ -76,26 +74,15 @@ const LOCKS_MAX = 64
  */
 const FIRST_SHARE = 0.4
 
-function targetHashIn(proposal: string): string | undefined {
-  return TARGET_IN_PROPOSAL.exec(proposal)?.[1]
-}
-
 export class Targets {
   readonly #options: TargetsOptions
   /** The proposal of each refresh lock in the log, by its number. */
   readonly #locks = new Map<LockNumber, string>()
-  /** The pair of each of these locks, unless its holder has reported the token as unused. */
-  readonly #unresolved = new Map<LockNumber, TokenVersion>()
   #wantedTokens: readonly WantedToken[] = []
   #refused: readonly RefusedTarget[] = []
   #missed: TokenTarget | null = null
-  /** The refresh lock that was held when this member last looked. */
-  #openLock: RefreshLock | null = null
-  /**
-   * A refresh lock that was released before its holder reported whether it had sent the refresh
-   * token.
-   */
-  #lostLock: LostLock | null = null
+  /** The last refresh lock that this member has seen in effect. */
+  #lastLock: RefreshLock | null = null
   #epoch = 0
 
   constructor(options: TargetsOptions) {
@@ -114,20 +101,13 @@ export class Targets {
 
   /** Called when an entry is on the disk. It may not be committed yet. */
   entryWritten(entry: Entry, read: SignedEntry | null): void {
-    if (entry.type !== "app" || read === null) return
-    const { entry: written } = read
-    if (written.type === "lock") this.#opened(entry.index, entry.id, written)
-    if (written.type === "report" && ["unspent", "retry-later"].includes(written.report.type))
-      this.#unresolved.delete(written.lock)
+    if (entry.type === "app" && read?.entry.type === "lock") this.#opened(entry.index, entry.id)
   }
 
-  #opened(number: LockNumber, proposal: string, pair: TokenVersion): void {
-    if (this.#locks.get(number) !== proposal) this.#unresolved.set(number, pair)
+  #opened(number: LockNumber, proposal: string): void {
     this.#locks.set(number, proposal)
     const [oldest = 0] = this.#locks.keys()
-    if (this.#locks.size <= LOCKS_MAX) return
-    this.#locks.delete(oldest)
-    this.#unresolved.delete(oldest)
+    if (this.#locks.size > LOCKS_MAX) this.#locks.delete(oldest)
   }
 
   /** Returns the end of the name of a proposal for the refresh lock. */
@@ -152,7 +132,7 @@ export class Targets {
     const targets = (pair && this.#options.stateMachine.accessBox(pair)?.targets) ?? []
     if (targets.length === 0) return null
     if (proposal === undefined || proposal === "") return undefined
-    const hash = targetHashIn(proposal)
+    const hash = TARGET_IN_PROPOSAL.exec(proposal)?.[1]
     return hash === undefined ? null : targets.find((one) => this.#hash(one) === hash)
   }
 
@@ -208,65 +188,16 @@ export class Targets {
   /**
    * Called for each new state. If the state comes from a snapshot, the log has no entry for the
    * current refresh lock.
-   *
-   * If a refresh lock is released without a report from its holder, the refresh token may have been
-   * sent. The member that sends it next repeats the same request.
    */
   stateChanged(): void {
-    const { pair, spenders, lock } = this.#options.stateMachine.state
-    const before = this.#openLock
-    this.#openLock = lock
-    if (lock !== null) this.#opened(lock.number, lock.proposal, lock)
-    if (this.#lostLockOfPair() !== null || pair === null || spenders.length === 0) return
-    const lost = before !== null && isSameVersion(before, pair) ? before : lock
-    this.#lostLock = lost ?? { epoch: pair.epoch, generation: pair.generation, proposal: "" }
-  }
-
-  /** Called when a snapshot has replaced the state. Any number of locks may have been skipped. */
-  restored(): void {
-    this.#openLock = null
-    this.stateChanged()
-  }
-
-  /**
-   * True if only the log's entries tell the target of a lost request that has to be repeated. From
-   * a snapshot, members take the target of the current lock, or the first target if there is none.
-   */
-  get needsEntries(): boolean {
-    const { dead, provider, lock } = this.#options.stateMachine.state
-    const lost = this.#lostLockOfPair()
-    if (lost === null || dead !== null) return false
-    const isIdempotent = provider?.settings.replayPolicy.type === "idempotent"
-    return isIdempotent && targetHashIn(lost.proposal) !== targetHashIn(lock?.proposal ?? "")
-  }
-
-  /** Returns the lost refresh lock of the current pair. */
-  #lostLockOfPair(): LostLock | null {
-    const { pair } = this.#options.stateMachine.state
-    const lost = this.#lostLock
-    return lost?.epoch === pair?.epoch && lost?.generation === pair?.generation ? lost : null
-  }
-
-  /**
-   * False if the refresh token may have been sent for another target. A server may take a different
-   * request for a theft.
-   */
-  maySend(target: TokenTarget | null): boolean {
-    const lost = this.#lostLockOfPair()
-    if (lost !== null) return isSameTarget(this.#named(lost.proposal) ?? null, target)
     const { lock } = this.#options.stateMachine.state
-    return target === null || lock?.doubt != null || !this.#wasTriedWithoutLock()
-  }
-
-  /** True if a holder may send or have sent the pair's token for any but the first target. */
-  isLockedForOther(pair: TokenVersion): boolean {
-    return [...this.#unresolved].some(
-      ([lock, version]) => isSameVersion(version, pair) && this.ofLock(lock) != null,
-    )
+    if (lock === null) return
+    this.#lastLock = lock
+    this.#opened(lock.number, lock.proposal)
   }
 
   /** Such a request was for the first target, and the log knows nothing of it. */
-  #wasTriedWithoutLock(): boolean {
+  wasTriedWithoutLock(): boolean {
     const { worker, stateMachine } = this.#options
     const { pair } = stateMachine.state
     return pair !== null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 0
@@ -327,17 +258,17 @@ export class Targets {
 
   /**
    * The target of the next refresh lock. If the refresh token may have been sent, the target stays
-   * the same, whatever callers need here.
+   * the same as far as this member knows it, whatever callers need here.
    */
-  choose(replaces: LockNumber | null): TokenTarget | null {
-    const repeated =
-      this.#lostLockOfPair()?.proposal ??
-      (replaces === null ? undefined : this.#locks.get(replaces))
-    if (repeated !== undefined) return this.#named(repeated) ?? null
+  choose(): TokenTarget | null {
+    const { lock, pair, spenders } = this.#options.stateMachine.state
+    const last = this.#lastLock
+    const isKnown = last !== null && pair !== null && isSameVersion(last, pair)
+    if (lock !== null || spenders.length > 0) return (isKnown && this.#named(last.proposal)) || null
     const token = this.#token()
     if (token === null || this.#options.planner.need?.isForOther !== true) return null
     const next = this.#wantedTokens.find(({ target }) => target !== null)
-    if (next === undefined || this.#isFirstDue() || this.#wasTriedWithoutLock()) return null
+    if (next === undefined || this.#isFirstDue() || this.wasTriedWithoutLock()) return null
     return next.target
   }
 

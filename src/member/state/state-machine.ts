@@ -131,6 +131,29 @@ export class StateMachine {
     return this.#state
   }
 
+  /**
+   * True if the server tolerates only a repetition of the same request, and the login's requests
+   * can differ: each API has its own idempotency key, and the server takes another key for reuse.
+   * Also true while this member can't open the pair, and so can't tell.
+   */
+  dependsOnApi({ pair, provider }: ClusterState = this.#state): boolean {
+    if (pair === null || provider?.settings.replayPolicy.type !== "idempotent") return false
+    const box = this.accessBox(pair)
+    return box === null || (box.targets ?? []).length > 0
+  }
+
+  /**
+   * Returns the state with the replay policy that this member plans by: `strict` for a login that
+   * {@link dependsOnApi}. Only the holder then resends, under a lock that names the API. Requests
+   * and the log's rules keep the configured policy, because older releases apply the same log.
+   */
+  planned(state: ClusterState = this.#state): ClusterState {
+    const { provider } = state
+    if (provider === null || !this.dependsOnApi(state)) return state
+    const settings = { ...provider.settings, replayPolicy: { type: "strict" } } as const
+    return { ...state, provider: { ...provider, settings } }
+  }
+
   /** The current access token. Null if there is none, or if this member may not open it. */
   get token(): CurrentToken | null {
     const { guessedSinceMs } = this.#options.server

@@ -15,7 +15,7 @@ export function senderOptions(
     hasStandby: () => false,
     isLoggedOut: () => false,
     isOver: () => false,
-    oldDisk: { holds: () => false, mayLackTarget: () => false },
+    oldDisk: { holds: () => false },
     peerCheck: { knowledge: () => "nothing-newer" },
   }
   return {

@@ -14,6 +14,7 @@ import type {
   LogEntry,
   RefreshLock,
   Demand,
+  ClusterState,
   TokenPair,
 } from "#internal/core/refresh/types"
 import type {
@@ -142,7 +143,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       transport: { send: () => {} },
       // It has no profile: no disk is restored, and a logout is only written to the record.
       carryOver: { isPending: false },
-      oldDisk: { holds: () => false, mayLackTarget: () => false },
+      oldDisk: { holds: () => false },
       storage: { readBlob: () => null, writeBlob: () => {} },
       // It has no standby login and no adopted programs.
       hasStandby: () => false,
@@ -160,6 +161,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       idleLimitMs,
       lastResort: lastResort ?? (() => this.hasEachRequest),
       network,
+      planned: (state: ClusterState) => stateMachine.planned(state),
       queueRank,
       refreshableFromMs: (pair: TokenPair) => refreshableFromMs(stateMachine, pair),
       self: FLEET_MEMBER,

@@ -43,6 +43,21 @@ test("processes of a fleet that need tokens for two APIs make one request for ea
   expect(fleet.world.server.counts).toMatchObject({ posts: 2, sentTwice: 0 })
 })
 
+test("at an idempotent server, a lost request of a login with two APIs isn't taken over", async () => {
+  const target = { resource: "https://notes.example" }
+  const fleet = new Fleet({ processes: 2, policy: { type: "idempotent" } })
+  await fleet.logIn({ targets: [target], terms: { parameters: [] } })
+  fleet.world.server.setFaults({ failsAfterCommit: true })
+  fleet.login(0).demand({ epoch: 1, generation: 0, force: false, target })
+  await fleet.runFor(5_000)
+
+  fleet.need(1, true)
+  await fleet.runFor(60_000)
+
+  expect(fleet.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
+  expect(await fleet.login(1).run("take-over", { preview: true })).toMatchObject({ type: "risky" })
+})
+
 test("a process of a fleet renews the token of a second API before it ends, if a caller has used it", async () => {
   const target = { resource: "https://notes.example" }
   const fleet = new Fleet({ processes: 3 })

@@ -44,8 +44,6 @@ export interface SendState {
    * of a former cluster isn't carried over yet.
    */
   readonly isPaused: boolean
-  /** The request names the same API as any earlier one whose outcome is unknown. */
-  readonly isSameRequest: boolean
   readonly journal: JournalState
   /**
    * What the reachable peers know. A quorum of one voter proves nothing about them, and neither
@@ -63,7 +61,7 @@ export interface JournalState {
   readonly response: "granted" | "rejected" | null
   /** How many requests the server may have processed, without a final response. */
   readonly unknownOutcomes: number
-  /** The disk was restored, so there may have been requests that the journal lacks. */
+  /** There may have been requests that the journal lacks, for example because it was restored. */
   readonly isIncomplete: boolean
 }
 
@@ -78,7 +76,6 @@ export type SendVerdict =
   | "already-granted"
   | "already-rejected"
   | "maybe-spent"
-  | "different-request"
   | "spent-by-peer"
 
 /** The first rule that applies decides. */
@@ -97,7 +94,6 @@ export function maySend(state: SendState): SendVerdict {
   // A resend is meant to follow unknown outcomes, but it needs to know all of them.
   const mayBeSpent = journal.isIncomplete || (lock !== "resend" && journal.unknownOutcomes > 0)
   if (mayBeSpent && !hasConsent && !toleratesReplay(policy)) return "maybe-spent"
-  if (!state.isSameRequest) return "different-request"
 
   // Has another member used it? Consent covers a possible replay, not a certain one.
   if (policy === "multi-use") return "send"

@@ -106,9 +106,8 @@ export class LockRequests {
    * accepts the risk of sending the refresh token again.
    */
   plan(view: PlannerView, consent: boolean): void {
-    const { needs, options, output } = this.#parts
+    const { needs, output } = this.#parts
     const { at, leader, state } = view
-    if (!consent && state.pair !== null && options.needsConsent?.(state.pair) === true) return
     const invited = this.#offeredFor
     const heldUntilMs = this.#heldByLog(view)
     if (invited !== null && this.#mayTake(invited, view)) {

@@ -301,17 +301,10 @@ export function nextResendMs(
  * previous refresh token was sent twice, one of the two requests may still be on its way. It would
  * arrive as a replay, and the server would revoke the login. There is no wait if a replay is
  * harmless.
- *
- * An `idempotent` server only tolerates the same request. If it has kept the refresh token, the
- * next refresh may use that token for another API, which has another idempotency key.
  */
 export function lockBlockedUntilMs({
-  pair,
   provider,
   resentAtMs,
-}: Pick<ClusterState, "pair" | "provider" | "resentAtMs">): number {
-  const isKept = pair !== null && pair.lineage === pair.parent
-  const mayDiffer = isKept && provider?.settings.replayPolicy.type === "idempotent"
-  const isHarmless = allowsTakeover(provider) && !mayDiffer
-  return resentAtMs === null || isHarmless ? -Infinity : resentAtMs + REQUEST_LIFE_MS
+}: Pick<ClusterState, "provider" | "resentAtMs">): number {
+  return resentAtMs === null || allowsTakeover(provider) ? -Infinity : resentAtMs + REQUEST_LIFE_MS
 }

@@ -170,8 +170,8 @@ export interface PlannerOptions {
    * Null means at any time. Absent if every server allows it at any time.
    */
   readonly refreshableFromMs?: ((pair: TokenPair) => number | null) | undefined
-  /** Returns true if only the user may have this pair's token sent, so that a lock is no use. */
-  readonly needsConsent?: ((pair: TokenPair) => boolean) | undefined
+  /** Returns the state with the replay policy to plan by. Absent if that is the configured one. */
+  readonly planned?: ((state: ClusterState) => ClusterState) | undefined
   /**
    * Returns in which order this process refreshes, compared with the other processes of its member.
    * Absent if the order of the members decides.

@@ -61,6 +61,8 @@ export interface RecoveringMember {
    * because a lost member still has it.
    */
   readonly awaitsLogin?: boolean | undefined
+  /** True if the server tolerates a second use only for the same API, and the login has several. */
+  readonly dependsOnApi?: boolean | undefined
   readonly atMs: number
 }
 
@@ -77,7 +79,8 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
   const isKnown = lock?.holder === self && !isRestored
   // A restored member may have used the refresh token itself.
   const lostMember = others[0]?.id ?? (isRestored ? self : undefined)
-  const isHeld = survivor.awaitsLogin === true && lock === null && !isHarmless
+  const isRisky = !isHarmless || survivor.dependsOnApi === true
+  const isHeld = survivor.awaitsLogin === true && lock === null && isRisky
   const doubt = { ...inDoubtWithUnknownHistory("left_behind", atMs), ...lock?.doubt, sends: 2 }
   return {
     ...state,

@@ -22,7 +22,6 @@ function stateWith(change: Change): SendState {
     isCurrent: true,
     isGrantDead: false,
     isPaused: false,
-    isSameRequest: true,
     peers: "nothing-newer",
     ...change,
     journal: { isBusy, isIncomplete, response, unknownOutcomes },
@@ -69,7 +68,6 @@ const TABLE: readonly (readonly [string, Change, SendVerdict])[] = [
   ["a resend from a restored disk", { ...RESEND, isIncomplete: true }, "maybe-spent"],
   ["a restored disk", { isIncomplete: true }, "maybe-spent"],
   ["a restored disk, takeover", { isIncomplete: true, ...CONSENT }, "send"],
-  ["another API than the lost request's", { isSameRequest: false }, "different-request"],
 
   ["a sole voter", { peers: "unasked" }, "ask-peers"],
   ["eager, before it has asked", { ...EAGER, peers: "unasked" }, "ask-peers"],
