@@ -2,7 +2,8 @@
  * The modules that the package loads with `import()`, by the name of their built file.
  *
  * A program that was started before an update asks the new package for these files. So a released
- * name never changes and is never removed. If a module moves, change only its path.
+ * name stays, unless that program can't use the new part and has to ask for a restart. If a module
+ * moves, change only its path.
  */
 export const LATE_PARTS: Readonly<Record<string, string>> = {
   "cli-commands-adopt": "packages/cli/src/commands/gateway/adopt.ts",
@@ -67,7 +68,8 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "session-process-host": "src/session/process/primary.ts",
   "session-process-open-profile": "src/session/process/open-profile.ts",
   "session-process-warm-up": "src/session/process/warm-up.ts",
-  "session-process-witness-storage": "src/session/process/witness-storage.ts",
+  // This part reads the member's own state, whose fields had other names in 0.7.0.
+  "session-process-witness-storage-2": "src/session/process/witness-storage.ts",
   "session-profile-inspect": "src/session/profile/inspect.ts",
   "session-standby-standby-profiles": "src/session/standby/standby-profiles.ts",
   "wire-options": "src/io/wire/options/session.ts",

@@ -18,6 +18,8 @@ export interface Bucket {
   readonly methods: unknown[]
   /** The only key that has access. */
   keyId: string
+  /** If true, a write needs a checksum. */
+  hasObjectLock: boolean
   /** The conditions that the bucket doesn't check. */
   ignored: readonly string[]
   /** The next requests get these responses. */
@@ -26,7 +28,6 @@ export interface Bucket {
 
 const md5 = (bytes: Buffer): string => createHash("md5").update(bytes).digest("base64")
 
-/** The bucket has Object Lock, so a write needs a checksum. */
 export async function startBucket(tls?: { cert: string; key: string }): Promise<Bucket> {
   const respond: RequestListener = (request, response) =>
     void buffer(request).then((body) => {
@@ -42,7 +43,8 @@ export async function startBucket(tls?: { cert: string; key: string }): Promise<
         return fail(403, "AccessDenied")
       if (!url.startsWith("/bucket/")) return fail(404, "NoSuchBucket")
       if (method === "PUT") {
-        if (headers["content-md5"] !== md5(body)) return fail(400, "InvalidRequest")
+        if (bucket.hasObjectLock && headers["content-md5"] !== md5(body))
+          return fail(400, "InvalidRequest")
         const old = bucket.objects.get(url)
         const [match, noneMatch] = ["if-match", "if-none-match"].map(
           (name) => !bucket.ignored.includes(name) && headers[name],
@@ -65,6 +67,7 @@ export async function startBucket(tls?: { cert: string; key: string }): Promise<
     objects: new Map(),
     methods: [],
     keyId: "key",
+    hasObjectLock: false,
     ignored: [],
     refusals: [],
   }

@@ -29,7 +29,8 @@ async function written(ignored: readonly string[]) {
 }
 
 test("a bucket with conditional writes and Object Lock passes the check", async () => {
-  await expect(verifyCompareAndSwap(open((await startBucket()).url))).resolves.toBeUndefined()
+  const { url } = Object.assign(await startBucket(), { hasObjectLock: true })
+  await expect(verifyCompareAndSwap(open(url))).resolves.toBeUndefined()
 })
 
 test.for(["if-match", "if-none-match"])("a bucket that ignores %s is rejected", async (name) => {
