@@ -40,7 +40,7 @@ function program(folder: string, name: string, script: string): string {
   return join(folder, name)
 }
 
-describe.runIf(hasSshServer)("over SSH", () => {
+describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
   async function host() {
     const folder = home()
     const server = await gitOverSsh(folder)
@@ -88,6 +88,17 @@ describe.runIf(hasSshServer)("over SSH", () => {
       detail: "The quota is used up. [remote rejected] (pre-receive hook declined)",
     })
   })
+})
+
+test.runIf(isPosix)("a retry doesn't use the connection of a call that has failed", async () => {
+  const folder = home()
+  const ssh = program(folder, "ssh", `printf '%s\\n' "$@" | grep ControlPath >&2; exit 1`)
+  const GIT_SSH_COMMAND = `${ssh} -o ControlPath=own`
+  const { storage } = open("git@localhost:private.git", folder, { GIT_SSH_COMMAND })
+  const printed = (): Promise<unknown> => storage.read().catch(({ detail }) => detail)
+  const first = await printed()
+  expect(first).toMatch(/^ControlPath=\S+ ControlPath=own$/)
+  expect(await printed()).not.toBe(first)
 })
 
 test.runIf(isPosix)("an SSH command that isn't OpenSSH gets no options of OpenSSH", async () => {
