@@ -3,6 +3,7 @@
  * doesn't count.
  */
 
+import { EXCEPTIONS } from "./story/exceptions.ts"
 import { unreached } from "./story/reach.ts"
 import type { SimulationReport } from "./story/story.ts"
 
@@ -85,7 +86,7 @@ export function progressLine(coverage: Coverage, elapsedMs: number): string {
   )
 }
 
-/** Returns one line for each kind of event. */
+/** Returns one line for each kind of event, and one for each exception, used or not. */
 export function coverageLines(coverage: Coverage): readonly string[] {
   const { policies, faults, stages, sends, doubts, reached, exceptions, levels, healedMs } =
     coverage
@@ -97,10 +98,13 @@ export function coverageLines(coverage: Coverage): readonly string[] {
     `doubts: ${list(doubts)}`,
     `rules reached: ${list(reached)}`,
     `rules not reached: ${unreached(reached).join(", ") || "none"}`,
-    `exceptions used: ${list(exceptions) || "none"}`,
     `judged with the default options: ${list(coverage.judged) || "none"}`,
     `levels of the log: ${list(levels)}`,
     `longest recovery: ${(healedMs / 1_000).toFixed(0)} s`,
+    "exceptions used, with the invariants that they limit:",
+    ...Object.entries(EXCEPTIONS).map(
+      ([name, what]) => `${String(exceptions[name] ?? 0).padStart(7)}  ${name.padEnd(32)}${what}`,
+    ),
   ]
 }
 

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import type { Coverage } from "../../cluster/simulate/coverage.ts"
+import { type Coverage, coverageLines, noCoverage } from "../../cluster/simulate/coverage.ts"
 import { mixedReleases } from "../../cluster/simulate/releases.ts"
 import { runSeeds } from "../../cluster/simulate/pool.ts"
 import { shrink } from "../../cluster/simulate/shrink.ts"
@@ -73,6 +73,13 @@ test(
     expect(coverage.counting).toBeGreaterThanOrEqual(60)
   },
 )
+
+test("a run lists every exception, also one that it has not used", () => {
+  const lines = coverageLines({ ...noCoverage(), exceptions: { eager: 3 } })
+
+  expect(lines).toContainEqual(expect.stringMatching(/^ +3 {2}eager /))
+  expect(lines).toContainEqual(expect.stringMatching(/^ +0 {2}lost response /))
+})
 
 test("the simulator always tells the same story for a seed, in whatever order the seeds run", async () => {
   const seeds = Array.from({ length: 4 }, (_, at) => 20 + at)

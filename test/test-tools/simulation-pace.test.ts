@@ -62,13 +62,13 @@ describe("a later refresh lock waits for the Retry-After of the earlier one", ()
     expect(early(8, 10_000)).toBe("m0 sends 1.2 10.0 s before the server wants it back")
     expect(early(8, 16_999)).not.toBe(null)
   })
-  test("the simulator allows a later turn to come too early by the error of the clocks", () => {
+  test("the simulator knows by how much the clocks can shorten a pause", () => {
     const pace = new Pace({ type: "strict" })
     pace.started([12_000].map((clockErrorMs) => ({ clockErrorMs }) as SimulatedMember))
     pace.ends(sending(7), THROTTLED, 0)
 
-    expect(pace.leaves(sending(8), 4_999)).not.toBe(null)
-    expect(pace.leaves(sending(8), 5_000)).toBe(null)
+    expect(pace.leaves(sending(8), 4_999 + pace.apartMs)).not.toBe(null)
+    expect(pace.leaves(sending(8), 5_000 + pace.apartMs)).toBe(null)
   })
   test("the simulator allows for a Retry-After that was rounded to seconds", () =>
     expect(early(8, 17_000)).toBe(null))

@@ -44,7 +44,7 @@ export async function followAdvice(options: AdviceOptions): Promise<string | nul
     if (scheduler.nowMs >= adviceMs && (await takeStep(options)))
       adviceMs = scheduler.nowMs + PATIENCE_MS
     await world.runUntil(scheduler.nowMs + LOOK_MS, () => record.violations.length > 0)
-    record.haveNextSteps()
+    record.nextSteps.check()
   }
   if (record.violations.length > 0) return null
   const states = devices.map((member) => {

@@ -176,7 +176,7 @@ export class Day {
 
   /** Has the server revoke the login, without a logout. */
   revoke(member: SimulatedMember): Promise<void> {
-    this.record.disowns(this.family)
+    this.record.pairs.disowns(this.family)
     return this.ask(member, (one) => one.revoke())
   }
 
@@ -248,7 +248,7 @@ export class Day {
   async run(ms: number): Promise<void> {
     const { violations } = this.record
     await this.world.runUntil(this.world.scheduler.nowMs + ms, () => violations.length > 0)
-    if (ms >= SETTLED_MS) this.record.haveNextSteps()
+    if (ms >= SETTLED_MS) this.record.nextSteps.check()
     if (violations.length > 0) throw new Error(violations.join("; "))
   }
 
@@ -286,7 +286,7 @@ export class Day {
     }
     if (!isRenewed()) throw new Error(`no new token; ${this.stages()}`)
     this.mustHaveLogin()
-    this.record.recordedIsKept()
+    this.record.pairs.checkAllKept()
     await this.run(0)
   }
 

@@ -201,7 +201,7 @@ export class Machines {
     const isRefused = now?.stage === "relogin" || now?.cause === "spent_elsewhere"
     return record.exceptions.unless(
       `${nameOf(member)} on the ${last} gets no token while the other machines sleep (${now?.cause})`,
-      () => (isRefused && record.living() === undefined ? "lost response" : null),
+      () => (isRefused && record.pairs.living() === undefined ? "lost response" : null),
     )
   }
 
