@@ -2,8 +2,9 @@
  * The modules that the package loads with `import()`, by the name of their built file.
  *
  * A program that was started before an update asks the new package for these files. So a released
- * name stays, unless that program can't use the new part and has to ask for a restart. If a module
- * moves, change only its path.
+ * name stays, and if a module moves, only its path changes. If that program couldn't use today's
+ * module, the module gets a new name. The old name then belongs to an adapter in a `compat` folder,
+ * or is dropped, so that the program asks for a restart.
  */
 export const LATE_PARTS: Readonly<Record<string, string>> = {
   "cli-commands-adopt": "packages/cli/src/commands/gateway/adopt.ts",
@@ -54,7 +55,8 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "io-oauth-revoke": "src/io/oauth/revoke.ts",
   "machine-keychain": "src/io/machine/keys/keychain.ts",
   "member-coordinator": "src/member/coordinator.ts",
-  "p2p-transport": "src/io/network/transport.ts",
+  "network-transport": "src/io/network/transport.ts",
+  "p2p-transport": "src/io/network/compat/released-transport.ts",
   "serenity-kit-opaque": "node_modules/@serenity-kit/opaque/esm/index.js",
   "session-fleet-accounts": "packages/fleet/src/accounts.ts",
   "session-fleet-open": "packages/fleet/src/open.ts",
