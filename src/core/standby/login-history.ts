@@ -1,5 +1,6 @@
 /** Reads from the audit log when each login was made, last refreshed and rejected. */
 
+import { auditRows } from "../refresh/state/audit-log.ts"
 import type { ClusterState, Epoch } from "../refresh/types.ts"
 
 /** The life of one login. All times are the server's, in ms since 1970. */
@@ -22,14 +23,12 @@ export function loginHistory({
 }: Pick<ClusterState, "auditLog" | "pair">): readonly LoginSpan[] {
   const spans: LoginSpan[] = []
   let isInDoubt = false
-  for (const { text } of [...auditLog.older, ...auditLog.lines]) {
-    const [what, epoch, , , , , atMs] = JSON.parse(text) as readonly unknown[]
-    if (typeof atMs !== "number") continue
+  for (const { atMs, epoch, what } of auditRows([...auditLog.older, ...auditLog.lines])) {
     const last = spans.at(-1)
     if (what === "in-doubt") isInDoubt = true
     else if (what === "rejected" && last !== undefined && !isInDoubt)
       spans[spans.length - 1] = { ...last, rejectedAtMs: last.rejectedAtMs ?? atMs }
-    else if (typeof epoch === "number" && PAIR_LINES.has(what)) {
+    else if (epoch !== null && PAIR_LINES.has(what)) {
       isInDoubt = false
       const createdAtMs = last?.epoch === epoch ? (spans.pop() ?? last).createdAtMs : atMs
       spans.push({ epoch, createdAtMs, usedAtMs: atMs, rejectedAtMs: null })
@@ -41,4 +40,4 @@ export function loginHistory({
   return spans.map((span) => (hasExpired(span) ? { ...span, rejectedAtMs: null } : span))
 }
 
-const PAIR_LINES: ReadonlySet<unknown> = new Set(["login", "result", "inherit"])
+const PAIR_LINES: ReadonlySet<string> = new Set(["login", "result", "inherit"])

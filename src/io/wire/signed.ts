@@ -6,7 +6,7 @@
 
 import { parseJson } from "../../core/oauth/json.ts"
 import * as z from "zod"
-import type { EntryOrigin, EntrySummary } from "../../core/refresh/state/audit-log.ts"
+import { type AuditRow, type EntryOrigin, rowOfFields } from "../../core/refresh/state/audit-log.ts"
 import type { LogEntry } from "../../core/refresh/types.ts"
 import { auditPosition, decodeEntry, signature } from "./entries.ts"
 import { pack, unpack } from "./pack.ts"
@@ -77,12 +77,7 @@ const fields = [
 const line = z.union([z.tuple(fields), z.tuple([...fields, count, capability.nullable()])])
 
 /** Parses a line of the audit log. Returns null if the text isn't such a line. */
-export function readAuditLine(
-  text: string,
-): (EntrySummary & EntryOrigin & { readonly digest: string }) | null {
+export function readAuditLine(text: string): AuditRow | null {
   const { data } = line.safeParse(parseJson(text))
-  if (data === undefined) return null
-  const [what, epoch, generation, member, name, by, atMs, number, hash, digest, level, may] = data
-  const gist = { what, epoch, generation, member, name, by, atMs, after: { number, hash }, digest }
-  return level === undefined ? gist : { ...gist, level, capability: may ?? undefined }
+  return data === undefined ? null : rowOfFields(data)
 }

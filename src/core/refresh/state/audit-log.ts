@@ -12,6 +12,7 @@
  * can be deleted from the disk although its line stays.
  */
 
+import { parseJson } from "../../oauth/json.ts"
 import type {
   AuditLog,
   AuditLogLine,
@@ -46,6 +47,28 @@ export interface EntrySummary {
   /** What an admitted member may do. Only lines from level 2 of the log on have this. */
   readonly capability?: Capability | undefined
 }
+
+/** What a line of the audit log says. `member` is null if the line is about its own author. */
+export interface AuditRow extends EntrySummary, EntryOrigin {
+  /** Of the whole entry. */
+  readonly digest: string
+}
+
+/** A line's text is this array as JSON. The last two fields exist from level 2 of the log on. */
+export type AuditFields = readonly [
+  what: string,
+  epoch: Epoch | null,
+  generation: Generation | null,
+  member: MemberId | null,
+  name: string | null,
+  by: MemberId,
+  atMs: number,
+  afterNumber: number,
+  afterHash: string,
+  digest: string,
+  level?: number,
+  capability?: Capability | null,
+]
 
 /** The most lines in `lines` and in `older`. Together they take about a tenth of a snapshot. */
 export const LINES_MAX = 64
@@ -121,6 +144,37 @@ function lineText(
     digest,
     ...(level === undefined ? [] : [level, capability]),
   ])
+}
+
+export function rowOfFields(fields: AuditFields): AuditRow {
+  const [what, epoch, generation, member, name, by, atMs, number, hash, digest, level, may] = fields
+  const row = { what, epoch, generation, member, name, by, atMs, after: { number, hash }, digest }
+  return level === undefined ? row : { ...row, level, capability: may ?? undefined }
+}
+
+/**
+ * Reads lines of this member's own state, and skips those that have no type, author or time. A
+ * line that a peer presents as proof is checked by `readAuditLine` in `io/wire/signed.ts` instead.
+ */
+export function auditRows(lines: readonly AuditLogLine[]): readonly AuditRow[] {
+  return lines.map(rowOf).filter((row) => row !== null)
+}
+
+/** A line never changes, and the planner asks at every step. */
+const parsedLines = new WeakMap<AuditLogLine, AuditRow | null>()
+
+function rowOf(line: AuditLogLine): AuditRow | null {
+  let row = parsedLines.get(line)
+  if (row === undefined) parsedLines.set(line, (row = parseRow(line.text)))
+  return row
+}
+
+function parseRow(text: string): AuditRow | null {
+  const fields = parseJson(text)
+  if (!Array.isArray(fields)) return null
+  const row = rowOfFields(fields as unknown as AuditFields)
+  const texts: readonly unknown[] = [row.what, row.by, row.member ?? row.by]
+  return texts.every((one) => typeof one === "string") && Number.isFinite(row.atMs) ? row : null
 }
 
 /** Returns the name of an entry's type in the audit log. It is signed, so it never changes. */

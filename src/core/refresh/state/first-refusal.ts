@@ -5,9 +5,9 @@
  */
 
 import type { ClusterState } from "../types.ts"
-import { releasedTypeName } from "./audit-log.ts"
+import { auditRows, releasedTypeName } from "./audit-log.ts"
 
-const REPORTS: ReadonlySet<unknown> = new Set([
+const REPORTS: ReadonlySet<string> = new Set([
   "unspent",
   "retry-later",
   "rejected",
@@ -28,10 +28,10 @@ export function isRejectedOnFirstUse(
   const { dead, epoch, auditLog, misconfigured, pair, spenders, lock } = state
   if (dead === null && misconfigured === null) return false
   if (pair === null || pair.generation !== 1 || lock !== null || spenders.length > 0) return false
-  const lines = auditLog.lines.map(({ text }) => JSON.parse(text) as readonly unknown[])
-  const login = lines.findLastIndex(([what, of]) => what === "login" && of === epoch)
+  const rows = auditRows(auditLog.lines)
+  const login = rows.findLastIndex((row) => row.what === "login" && row.epoch === epoch)
   if (login === -1) return false
-  const since = lines.slice(login + 1).map(([what]) => what)
+  const since = rows.slice(login + 1).map(({ what }) => what)
   const locks = since.filter((what) => what === releasedTypeName("lock")).length
   return !since.includes("in-doubt") && since.filter((what) => REPORTS.has(what)).length === locks
 }

@@ -4,6 +4,7 @@
  */
 
 import type { AuditLog, MemberId } from "../types.ts"
+import { auditRows } from "./audit-log.ts"
 import { publicKeyFromMemberId } from "./member-id.ts"
 import { firstIdOf } from "./members.ts"
 
@@ -20,10 +21,9 @@ export interface Invitation {
 export function invitersOf({ lines, older }: AuditLog): ReadonlyMap<string, Invitation> {
   const inviters = new Map<string, Invitation>()
   const removed = new Set<string>()
-  for (const { text } of [...older, ...lines]) {
-    const line = DECIDES.test(text) ? parsed(text) : null
-    if (line === null) continue
-    const { atMs, by, id, what } = line
+  for (const { atMs, by, member, what } of auditRows([...older, ...lines])) {
+    if (what !== "admit" && what !== "remove") continue
+    const id = member ?? by
     const key = publicKeyFromMemberId(id)
     if (what === "remove") {
       inviters.delete(key)
@@ -31,23 +31,6 @@ export function invitersOf({ lines, older }: AuditLog): ReadonlyMap<string, Invi
     } else if (id === firstIdOf(key) || removed.delete(key)) inviters.set(key, { by, atMs })
   }
   return inviters
-}
-
-const DECIDES = /^\["(?:admit|remove)"/
-
-/**
- * Reads a line of the audit log (`audit-log.ts`). If a line is about its own author, it names that
- * member only once.
- */
-function parsed(text: string): (Invitation & { what: string; id: MemberId }) | null {
-  try {
-    const [what, , , member, , by, atMs] = JSON.parse(text) as readonly unknown[]
-    const id = member ?? by
-    if (typeof what !== "string" || typeof id !== "string" || typeof by !== "string") return null
-    return typeof atMs === "number" ? { what, id, by, atMs } : null
-  } catch {
-    return null
-  }
 }
 
 export interface InvitedDevice {
