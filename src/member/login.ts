@@ -17,11 +17,12 @@ import type { LoginNotesStore } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
 import type { BlobName, BlobStore } from "../core/ports/storage.ts"
 import { differingSetting } from "../io/wire/options/settings.ts"
+import { supportsIdempotencySecret } from "./compat/idempotency-secret.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import { type AccessBox, trimTokensToFit, newFacts } from "./state/access-box.ts"
 import { encryptTokenPair } from "./state/encrypted-tokens.ts"
 import { lineagesToRemember, isKnownLogin } from "./state/known-login.ts"
-import { supportsIdempotencySecret, serializeRefreshSecret } from "./state/refresh-secret.ts"
+import { serializeRefreshSecret } from "./state/refresh-secret.ts"
 import {
   REVOKED_LOGOUT_SUFFIX,
   clientSecretEncryptionContext,

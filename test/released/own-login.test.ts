@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { ownLoginFor } from "../../src/member/membership/own-login.ts"
+import { ownLoginFor } from "../../src/member/compat/own-login.ts"
 import { Survey, type SurveyOptions } from "../../src/member/membership/survey.ts"
 import { releaseOf, VERSIONS } from "./releases.ts"
 

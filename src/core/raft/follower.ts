@@ -3,25 +3,15 @@
  * rejects them (Raft §5.3, §7).
  */
 
-import { isTwoVoterMajority } from "./quorum.ts"
 import { followLeader } from "./role.ts"
 import {
   appendEntries,
-  isVoter,
   restoreSnapshot,
   sendAfterWrites,
   type State,
   truncateLog,
 } from "./state.ts"
-import type {
-  AppendRequest,
-  Entry,
-  Index,
-  LeaderDurable,
-  NodeId,
-  SnapshotRequest,
-  Term,
-} from "./types.ts"
+import type { AppendRequest, Entry, Index, NodeId, SnapshotRequest, Term } from "./types.ts"
 
 /**
  * Handles AppendEntries of the current term. Requests of an older term never get here:
@@ -49,28 +39,6 @@ export function receiveAppend(s: State, from: NodeId, request: AppendRequest): v
   takeEntries(s, entries.slice(known))
   s.commit = Math.max(s.commit, Math.min(request.commit, match))
   accept(s, from, match)
-}
-
-/**
- * The leader reports that more of the log is on its disk. Late and repeated reports change nothing.
- */
-export function receiveLeaderDurable(s: State, { term, index }: LeaderDurable): void {
-  if (s.leaderDurable.term === term && s.leaderDurable.index >= index) return
-  s.leaderDurable = { term, index }
-  advanceFollowerCommit(s)
-}
-
-/**
- * Commits entries of this term that are on the disks of a majority (§5.4.2). It doesn't matter
- * which node does the counting. In a cluster where two nodes are a majority, this node can count
- * itself and its leader: an entry of this term came from that leader, which never drops it.
- */
-export function advanceFollowerCommit(s: State): void {
-  const { term, index } = s.leaderDurable
-  if (s.role.type !== "follower" || term !== s.hard.term) return
-  if (!isVoter(s) || !isTwoVoterMajority(s.log.config)) return
-  const both = Math.min(index, s.durability.index)
-  if (both > s.commit && s.log.termAt(both) === term) s.commit = both
 }
 
 /**

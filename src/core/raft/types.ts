@@ -156,11 +156,7 @@ export interface AppendResponse {
    */
   readonly refused: Index
 }
-/**
- * Leaders up to release 0.4.0 tell a follower that their log is on their disk up to `index`. With
- * two or three voters, a leader and one follower are a majority. So a follower whose disk has the
- * same entries knows that they are committed, and such a leader doesn't report it again.
- */
+/** The leader's log is on its disk up to `index`. Only received: see `compat/follower-commit.ts`. */
 export interface LeaderDurable {
   readonly type: "leader-durable"
   readonly term: Term

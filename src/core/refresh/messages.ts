@@ -21,7 +21,7 @@ export type PeerMessage =
       readonly generation: Generation
       /** The server's time. Null if the sender isn't sure of it. */
       readonly serverMs: number | null
-      /** The epoch of a login that the sender has made for itself after a logout. Since 0.7.0. */
+      /** The epoch of a login that the sender has made for itself after a logout. */
       readonly ownLoginEpoch?: Epoch | undefined
     }
   /** The sender has no leader, and asks for a newer pair than the one that is named here. */

@@ -23,6 +23,7 @@ import {
   readLinkMessage,
   type LastSeenAddresses,
 } from "../wire/messages.ts"
+import { FIRST_RELEASE, helloForFirstRelease } from "./compat/first-protocol.ts"
 import { closeConnection, FramedStream } from "./framed-stream.ts"
 import type { ReceiveLimit } from "./gater.ts"
 import { boundedSlackMs, slackMs } from "./timeouts.ts"
@@ -30,12 +31,9 @@ import { after } from "./timer.ts"
 
 /**
  * The protocols between members, the newest one first. Two peers use the first one that both know.
- * The second one can never change: it is the only one that 0.1.0 knows, and 0.1.0 ends the
- * connection when it gets an unknown field.
+ * The second one can never change (`compat/first-protocol.ts`).
  */
 export const PROTOCOLS: readonly [string, string] = ["/quorate/2", "/quorate/1"]
-/** The only release that knows just `/quorate/1`. Its hello doesn't contain a release. */
-const FIRST_RELEASE: PeerRelease = { release: "0.1.0", level: 0 }
 
 // The timeouts for the hello and for answers hold for a fast path. `Link.slackMs` is added to them.
 
@@ -102,12 +100,6 @@ export function helloProblem(ours: Hello, theirs: Hello, provenKey: string): str
     return "wrong-identity"
   }
   return null
-}
-
-/** Leaves only the fields that 0.1.0 knows. */
-function helloForFirstRelease(hello: Greeting): Hello {
-  const { addresses, clusterId, genesis, member, name, relays, version } = hello
-  return { version, clusterId, member, name, genesis, addresses, relays }
 }
 
 const CONTROL: Readonly<Record<Exclude<Control["type"], "seen" | "relays">, Uint8Array>> = {

@@ -10,7 +10,11 @@ import type { Entry, HardState, Index, PersistedState, Snapshot } from "../../co
 import { LEVEL_MAX, OLDEST_RELEASE_BY_LEVEL } from "../../core/refresh/state/levels.ts"
 import type { BlobName, Storage, StoreWrite } from "../../core/ports/storage.ts"
 import { checkPersisted, checkWrite, type LogView } from "./check.ts"
-import { withStoreOpened, decodeOldReleaseUse, encodeOldReleaseUse } from "./old-release-use.ts"
+import {
+  withStoreOpened,
+  decodeOldReleaseUse,
+  encodeOldReleaseUse,
+} from "./compat/old-release-use.ts"
 import { DamageError, storeFenced } from "./sqlite-errors.ts"
 import {
   openStoreFile,

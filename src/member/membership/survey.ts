@@ -16,7 +16,7 @@ import type { AddressBook } from "../raft/address-book.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { RaftRunner } from "../raft/runner.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import { ownLoginFor } from "./own-login.ts"
+import { ownLoginFor } from "../compat/own-login.ts"
 
 export interface SurveyOptions {
   readonly addressBook: AddressBook
@@ -53,7 +53,6 @@ export class Survey {
   answer(to: MemberId): void {
     const { addressBook, peers, self, stateMachine, transport } = this.#options
     const own = ownLoginFor(to, this.#options)
-    // 0.1.0 rejects unknown fields.
     const rights = peers.isUpdated(to) && { isFull: addressBook.isFull(self, stateMachine.state) }
     transport.send(to, { type: "position", ...this.position, ...own, ...rights })
   }

@@ -10,7 +10,7 @@ import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { SleepDetector } from "../time/sleep.ts"
-import { ownLoginFor } from "./own-login.ts"
+import { ownLoginFor } from "../compat/own-login.ts"
 import type { Trust } from "./trust.ts"
 
 /**

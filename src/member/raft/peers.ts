@@ -41,9 +41,9 @@ export interface Acknowledged {
 interface StoredPeers {
   readonly seen: Readonly<Record<MemberId, number>>
   readonly acknowledged: Readonly<Record<MemberId, Acknowledged>>
-  /** Absent if 0.1.0 wrote it. */
+  /** Absent in old profiles. */
   readonly programs?: Readonly<Record<MemberId, PeerRelease>>
-  /** Absent if a release before 0.6.0 wrote it. */
+  /** Absent in old profiles. */
   readonly voted?: readonly MemberId[]
 }
 
@@ -177,8 +177,8 @@ export class Peers {
   }
 
   /**
-   * Returns true if the member runs a later release than 0.1.0. Release 0.1.0 closes the connection
-   * when it gets a message that it doesn't know.
+   * Returns true if the member ignores messages and fields that it doesn't know. Otherwise it
+   * speaks only `/quorate/1`, and would close the connection.
    */
   isUpdated(id: MemberId): boolean {
     return (this.#programs[id]?.level ?? 0) > 0

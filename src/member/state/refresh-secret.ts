@@ -10,7 +10,6 @@ import { isClientKey, isSigningKey } from "../../core/oauth/signing-key.ts"
 import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { EncryptedToken } from "../../core/refresh/types.ts"
 import { keyUnusable } from "../../io/crypto/aead.ts"
-import type { MemberStatus } from "../../core/ports/coordinator.ts"
 import {
   type EncryptionContext,
   hasRefreshParameters,
@@ -21,22 +20,6 @@ export interface RefreshSecret {
   readonly refreshToken: string
   /** Null if the refresh token is enough. */
   readonly terms: RefreshParameters | null
-}
-
-/** The first release that reads `idempotencySecret`. */
-const SECRETS_SINCE = "0.3.0"
-
-/**
- * Returns false if a program on that device couldn't refresh a login with an `idempotencySecret`,
- * or if the device hasn't told its release yet.
- */
-export function supportsIdempotencySecret({
-  olderProgram,
-  release = "",
-  self,
-}: MemberStatus): boolean {
-  const isLater = release.localeCompare(SECRETS_SINCE, "en", { numeric: true }) >= 0
-  return olderProgram !== true && (self || (/^\d/.test(release) && isLater))
 }
 
 /** The text that is encrypted. */

@@ -57,15 +57,15 @@ interface Saved {
   readonly movedAtMs: number | null
   /**
    * When the first run since the machine's start guessed the time, by the server's time. Null if
-   * the time isn't a guess. 0.1.0 doesn't write this.
+   * the time isn't a guess. Absent in old profiles.
    */
   readonly guessedAtMs: number | null
   /**
    * How far the server's time was ahead of the wall clock before the machine was restarted, in ms.
-   * 0.3.0 doesn't write this.
+   * Absent in old profiles.
    */
   readonly aheadMs?: number
-  /** 0.6.0 doesn't write this. */
+  /** Absent in old profiles. */
   readonly futureDates?: readonly FutureDate[] | undefined
 }
 

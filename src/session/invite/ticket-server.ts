@@ -27,6 +27,7 @@ import {
   parseJoinRequest,
 } from "../../io/wire/pairing.ts"
 import { ADDRESSES_MAX } from "../../io/wire/schemas.ts"
+import { forRelease010 } from "../compat/first-release.ts"
 import type { InvitationEnd, Joiner, PairingAttempt } from "../types.ts"
 
 export interface InvitationOptions {
@@ -246,15 +247,6 @@ function wildcardFor(address: string): string {
 
 export function describeApplicant({ key, name, platform }: Applicant): Joiner {
   return { name, platform, did: `did:key:${key}`, fingerprint: fingerprint(key) }
-}
-
-/**
- * Devices that run 0.1.0 can't read reasons that are newer than they are. For `failed` they send
- * the user to the inviting device, which shows the real reason.
- */
-function forRelease010(reply: JoinReply): JoinReply {
-  const isNew = reply.type === "refused" && reply.reason === "outdated"
-  return isNew ? { ...reply, reason: "failed" } : reply
 }
 
 function refusalReason(error: unknown): JoinRefusal {

@@ -11,6 +11,7 @@ import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
 import type { ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
 import type { MemberStatus } from "../../core/ports/coordinator.ts"
 import type { ProviderChange, ProviderOptions } from "../../io/wire/options/session.ts"
+import { hasOldRelease } from "../compat/first-release.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
 
 /**
@@ -71,10 +72,6 @@ export function firstLoginProviderSettings(
   if (hasOldRelease(members) || own.isPolicyOpen !== true || policy === undefined)
     return own.settings
   return { ...own.settings, replayPolicy: policy }
-}
-
-export function hasOldRelease(members: readonly MemberStatus[]): boolean {
-  return members.some(({ release }) => release === "0.1.0")
 }
 
 /** Fills the options of `setProvider` with the current settings. */

@@ -57,7 +57,7 @@ import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
 import { PrimaryElection } from "./primary-election.ts"
-import { restorePolicyForOldReleases } from "./old-releases.ts"
+import { restorePolicyForOldReleases } from "../compat/old-releases.ts"
 
 export { hostLock, setUp } from "../profile/profile.ts"
 

@@ -25,7 +25,7 @@ import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts
 import { buildMember, loadWitnessStorage } from "./build-member.ts"
 import type { PrimaryMember } from "./primary-election.ts"
 import { waitUntilSafeToExit } from "./last-answer.ts"
-import { OldReleases } from "./old-releases.ts"
+import { OldReleases } from "../compat/old-releases.ts"
 import { learnTimeAfterBoot } from "./time-after-boot.ts"
 
 /**

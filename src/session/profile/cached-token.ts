@@ -225,7 +225,7 @@ const CONTEXT = "view"
 export interface PersistedToken extends CurrentToken {
   /**
    * Identifies the machine's run in which a primary process wrote this. Absent if the system
-   * doesn't identify its runs. 0.3.0 doesn't write this.
+   * doesn't identify its runs. Absent in old profiles.
    */
   readonly boot?: string | undefined
 }

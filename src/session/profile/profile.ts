@@ -16,6 +16,7 @@ import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteStorage, sqliteView } from "../../io/storage/sqlite.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
+import { LISTEN_OF_0_1_0 } from "../compat/first-release.ts"
 import {
   notInitialized,
   openOrCreateKey,
@@ -37,8 +38,6 @@ export interface Profile {
  * until the cluster gets a second device.
  */
 export const LISTEN_ON_ALL_ADDRESSES: readonly string[] = ["/ip4/0.0.0.0/tcp/0"]
-/** What 0.1.0 used if the user named no address. No other machine can reach it. */
-export const LISTEN_OF_0_1_0: readonly string[] = ["/ip4/127.0.0.1/tcp/0"]
 
 export interface WantedSettings {
   readonly name: string

@@ -11,7 +11,7 @@ import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import {
   withOldIpcClientSeen,
   decodeOldReleaseUse,
-} from "../../../src/io/storage/old-release-use.ts"
+} from "../../../src/io/storage/compat/old-release-use.ts"
 import { sqliteStorage, sqliteView } from "../../../src/io/storage/sqlite.ts"
 import { encodeFrame } from "../../../src/io/wire/frame.ts"
 import { rawConnection } from "../machine/ipc-helpers.ts"

@@ -5,7 +5,7 @@ import { expect, test, vi } from "vitest"
 
 import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
 import { firstLoginProviderSettings } from "../../../src/session/login/provider.ts"
-import { restorePolicyForOldReleases } from "../../../src/session/process/old-releases.ts"
+import { restorePolicyForOldReleases } from "../../../src/session/compat/old-releases.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
 import { codeOf } from "../calls.ts"
 import { directory, open } from "../profiles.ts"

@@ -17,13 +17,9 @@ import { isDeepStrictEqual } from "node:util"
 import { tryOrNull } from "../../../core/base/errors.ts"
 import type { PlaceholdersByDevice, SharedPrograms } from "../../../core/ports/shared-programs.ts"
 import { writeDurably } from "../../files/change-file.ts"
+import { allPlaceholdersForSecret, isMadeWithLegacyKey } from "../compat/shared-key-placeholders.ts"
 import { readKeyFile } from "./key-file.ts"
-import {
-  isMadeWithLegacyKey,
-  placeholderDigest,
-  placeholderId,
-  allPlaceholdersForSecret,
-} from "./placeholders.ts"
+import { placeholderDigest, placeholderId } from "./placeholders.ts"
 import { KEY_CHARACTERS, readProgramKeys } from "./program-keys.ts"
 import { announcedRevocations, revokePlaceholder } from "./revoked-placeholders.ts"
 

@@ -2,9 +2,11 @@
  * Remembers when a program of 0.1.0 last used the profile, in the blob `programs`. Such a program
  * can't read newer entries of the log, or a newer format of the store. So nothing of that kind is
  * written until no such program is in use any more.
+ *
+ * Last release that needs this: 0.1.0.
  */
 
-import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
+import { LEVEL_MAX } from "../../../core/refresh/state/levels.ts"
 
 export interface OldReleaseUse {
   /**

@@ -1,6 +1,8 @@
 /**
  * Keeps a profile usable for programs that run 0.1.0. Remembers whether one used it recently, and
  * sets the replay policy that they accept.
+ *
+ * Last release that needs this: 0.1.0.
  */
 
 import { isDeepStrictEqual } from "node:util"
@@ -11,9 +13,10 @@ import {
   highestCommonLevel,
   decodeOldReleaseUse,
   encodeOldReleaseUse,
-} from "../../io/storage/old-release-use.ts"
-import { firstLoginProviderSettings, hasOldRelease } from "../login/provider.ts"
+} from "../../io/storage/compat/old-release-use.ts"
+import { firstLoginProviderSettings } from "../login/provider.ts"
 import type { ProfileRecord } from "../profile/settings.ts"
+import { hasOldRelease } from "./first-release.ts"
 
 /**
  * Remembers which programs used this profile recently. The status is needed often, so the store is
