@@ -158,7 +158,7 @@ export class LoginCommands {
   #firstPair(login: LoginTokens, refreshToken: string, lineage: Lineage, epoch: Epoch): TokenPair {
     const secret = {
       refreshToken,
-      terms: this.#refreshParametersOf(login.terms ?? null, refreshToken),
+      refreshParameters: this.#refreshParametersOf(login.terms ?? null, refreshToken),
     }
     const text = serializeRefreshSecret(secret)
     const { state } = this.#stateMachine

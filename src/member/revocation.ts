@@ -23,7 +23,12 @@ import type { LoginCommands } from "./login.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { RaftRunner } from "./raft/runner.ts"
-import type { RefreshSecret } from "./state/refresh-secret.ts"
+import {
+  fromReleasedSecret,
+  type RefreshSecret,
+  type ReleasedSecret,
+  toReleasedSecret,
+} from "./state/refresh-secret.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 import type { CurrentEndpoint } from "./types.ts"
 
@@ -55,7 +60,7 @@ function currentSecret(stateMachine: StateMachine): RefreshSecret | null {
 /** Returns null if the server can't revoke logins. */
 async function revoked(
   { endpoint, send }: { readonly endpoint: CurrentEndpoint; readonly send: SendExchange },
-  { refreshToken, terms: refreshParameters }: RefreshSecret,
+  { refreshParameters, refreshToken }: RefreshSecret,
 ): Promise<boolean | null> {
   try {
     const request = await endpoint()?.revoke?.(refreshToken, refreshParameters)
@@ -101,6 +106,8 @@ interface PendingRevocation {
   /** True if a peer has confirmed the logout, so that it may ask its user to log in again. */
   readonly isKnownToPeers?: boolean
 }
+
+type StoredRevocation = Omit<PendingRevocation, "secret"> & { readonly secret: ReleasedSecret }
 
 const CONTEXT = "quorate unended login"
 /** Give up after this time, in ms. By then the user has seen in the status what is left to do. */
@@ -204,7 +211,7 @@ export class PendingRevocations {
       const isKnownToPeers = pair === null && members.length > 1
       added.push({
         ...fields,
-        secret: { refreshToken, terms: refreshParameters },
+        secret: { refreshToken, refreshParameters },
         isStandby: true,
         isKnownToPeers,
       })
@@ -287,7 +294,8 @@ export class PendingRevocations {
     const { identity, storage } = this.#options
     const bytes = storage.readBlob("unended") ?? new Uint8Array()
     const text = tryOrNull(() => Buffer.from(identity.open(bytes, CONTEXT)).toString("utf8"))
-    return text === null ? [] : (JSON.parse(text) as readonly PendingRevocation[])
+    const stored = text === null ? [] : (JSON.parse(text) as readonly StoredRevocation[])
+    return stored.map((login) => ({ ...login, secret: fromReleasedSecret(login.secret) }))
   }
 
   #forget(isOver: (login: PendingRevocation) => boolean): void {
@@ -299,8 +307,9 @@ export class PendingRevocations {
     const { crypto, identity, storage } = this.#options
     this.#logins = logins
     this.#pauseMs = PAUSE_MS
+    const stored = logins.map((login) => ({ ...login, secret: toReleasedSecret(login.secret) }))
     const seal = (): Uint8Array =>
-      crypto.sealTo(identity.encryptionKey, Buffer.from(JSON.stringify(logins), "utf8"), CONTEXT)
+      crypto.sealTo(identity.encryptionKey, Buffer.from(JSON.stringify(stored), "utf8"), CONTEXT)
     // If the disk is full, this is remembered until the process exits.
     tryOrNull(() => storage.writeBlob("unended", logins.length === 0 ? new Uint8Array() : seal()))
   }

@@ -86,13 +86,13 @@ test("etcd still has every acknowledged write after it was killed", async () => 
   for (let at = 0; at < 20; at += 1) {
     revision = await store.swap("a", revision, Uint8Array.of(at), false)
   }
-  const life = await store.life()
+  const runId = await store.runId()
 
   await own.stop("SIGKILL")
   await own.start()
 
   expect(await store.read("a")).toEqual({ revision, bytes: Uint8Array.of(19) })
-  expect(await store.life()).toBe(life)
+  expect(await store.runId()).toBe(runId)
 })
 
 test("an etcd that was restarted may have been restored from a backup, and one that kept running was not", async () => {

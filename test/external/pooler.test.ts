@@ -24,7 +24,7 @@ beforeAll(async () => {
 })
 
 interface Listener {
-  readonly engine: FleetStore
+  readonly store: FleetStore
   /** The names that were reported as changed, and "again". */
   readonly told: readonly string[]
 }
@@ -40,31 +40,31 @@ async function listener(options?: PostgresFleetStoreOptions): Promise<Listener> 
     () => told.push("again"),
   )
   await vi.waitFor(() => expect(told).toEqual(["again"]))
-  return { engine: store, told }
+  return { store, told }
 }
 
 test("behind a pooler that delivers no notifications, a process still notices changes of the records that it uses", async () => {
   const [one, other] = [await listener(), await listener()]
-  const first = await one.engine.swap("a", null, ONE, true)
-  await other.engine.read("a")
-  await one.engine.swap("b", null, ONE, true)
+  const first = await one.store.swap("a", null, ONE, true)
+  await other.store.read("a")
+  await one.store.swap("b", null, ONE, true)
   await vi.waitFor(() => expect(one.told).toEqual(["again", "a", "b"]))
 
-  const second = await one.engine.swap("a", first, ONE, true)
+  const second = await one.store.swap("a", first, ONE, true)
 
   await vi.waitFor(() => expect(other.told).toEqual(["again", "a"]))
-  await one.engine.swap("a", second, ONE, false)
-  await one.engine.swap("b", "none", ONE, true)
-  expect(await one.engine.inspect?.()).toContainEqual(
+  await one.store.swap("a", second, ONE, false)
+  await one.store.swap("b", "none", ONE, true)
+  expect(await one.store.inspect?.()).toContainEqual(
     expect.objectContaining({ name: "notices", isSound: false }),
   )
-  await other.engine.read("b")
+  await other.store.read("b")
   await vi.waitFor(() => expect(one.told).toEqual(["again", "a", "b", "a"]))
   expect(other.told).toEqual(["again", "a"])
 })
 
 test("a direct connection to PostgreSQL receives the notifications that its pooler does not deliver", async () => {
-  const { engine: store, told } = await listener({ prefix: "direct", listen: server.url })
+  const { store, told } = await listener({ prefix: "direct", listen: server.url })
 
   await store.swap("a", null, ONE, true)
 

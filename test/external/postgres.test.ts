@@ -101,7 +101,7 @@ test("a promoted standby of PostgreSQL has every write, and is recognised as a n
   onTestFinished(() => way.close())
   const store = openFleetStore(`postgres://ada@127.0.0.1:${way.port}/postgres`)
   const revision = (await store.swap("a", null, ONE, false)) ?? ""
-  const life = await store.life()
+  const runId = await store.runId()
 
   const early = await openFleetStore(standby.url)
     .read("a")
@@ -115,7 +115,7 @@ test("a promoted standby of PostgreSQL has every write, and is recognised as a n
   way.lead(standby.port)
 
   expect(await store.read("a")).toEqual({ revision, bytes: ONE })
-  expect(await store.life()).not.toBe(life)
+  expect(await store.runId()).not.toBe(runId)
 })
 
 /** Starts a PostgreSQL whose synchronous standby never comes, so that each commit waits for it. */
@@ -132,11 +132,11 @@ async function withoutStandby() {
     const text = "SELECT pid FROM pg_stat_activity WHERE wait_event_type IN ('IPC', 'Lock')"
     return (await own.admin(text)).map(({ pid }) => pid)
   }
-  return { own, engine: store, waiting }
+  return { own, store, waiting }
 }
 
 test("writes that wait for PostgreSQL's missing standby are cancelled, so that they block no connection", async () => {
-  const { engine: store, waiting } = await withoutStandby()
+  const { store, waiting } = await withoutStandby()
 
   const writes = ["a", "b", "c"].map((name) => store.swap(name, null, ONE, true))
   const errors = await Promise.all(writes.map((write) => write.catch((error: unknown) => error)))
@@ -167,7 +167,7 @@ test("reads of a PostgreSQL table that another program has locked are cancelled,
 })
 
 test("a write does not count as safe if an operator has ended its wait for PostgreSQL's standby", async () => {
-  const { engine: store, own, waiting } = await withoutStandby()
+  const { store, own, waiting } = await withoutStandby()
 
   const writing = store.swap("a", null, ONE, false)
   await expect.poll(waiting).toHaveLength(1)

@@ -73,14 +73,14 @@ describe("redisFleetStore", () => {
 test("a write that Redis has secured is still there after a failover, which counts as a new run of the store", async () => {
   const stores = await pair()
   const store = openFleetStore(stores.way.port)
-  const life = await store.life()
+  const runId = await store.runId()
   const revision = (await store.swap("a", null, ONE, false)) ?? ""
   expect(await store.secure("a", revision)).toBe(true)
 
   await failOver(stores)
 
   expect(await store.read("a")).toEqual({ revision, bytes: ONE })
-  expect(await store.life()).not.toBe(life)
+  expect(await store.runId()).not.toBe(runId)
 })
 
 test("a write that no replica of Redis has is not secure, and is lost in a failover", async () => {
@@ -181,7 +181,7 @@ test("if a Redis user may not use INFO, the fleet store asks for it only once in
   const store = redisFleetStore(`redis://mute:x@127.0.0.1:${own.port}`)
   onTestFinished(() => store.close())
 
-  for (let times = 0; times < 3; times += 1) expect(await store.life()).toBeNull()
+  for (let times = 0; times < 3; times += 1) expect(await store.runId()).toBeNull()
 
   // Redis counts equal rejections in one entry.
   const refusals = (await own.admin("ACL", "LOG")) as readonly (readonly unknown[])[]

@@ -318,7 +318,7 @@ const STATE_2: ClusterState = {
 
 const RECORD: FleetRecord = {
   index: 12,
-  life: "a life of the store",
+  runId: "a life of the store",
   claim: { lock: 12, attempt: 2, run: "r1", spool: "s1", host: "worker-3", atMs: NOW_MS },
   state: { ...STATE, pair: WHOLE },
 }
@@ -399,5 +399,5 @@ export const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
     },
   ],
   "members file": [FOUNDERS],
-  "fleet record": [RECORD, { ...RECORD, life: null, claim: null }],
+  "fleet record": [RECORD, { ...RECORD, runId: null, claim: null }],
 }

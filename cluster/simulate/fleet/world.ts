@@ -203,7 +203,7 @@ export class FleetProcess {
     const lockOrder = new LockContentionTracker(random)
     const opener = { clock, life, process: this }
     const login = (this.login = new FleetLogin({
-      engine: fleetStore,
+      store: fleetStore,
       name: RECORD,
       records: atRest(FLEET_SECRET),
       identity: this.#identity,
@@ -219,7 +219,7 @@ export class FleetProcess {
         takeOver: (spool) => this.#adopt(spool, opener),
       }),
       endpoint: () => endpoint,
-      lives: new Map(),
+      runIds: new Map(),
       network: () => this.network,
       lockOrder,
       lastResort,
@@ -307,7 +307,7 @@ export class FleetProcess {
             ? Promise.resolve(true)
             : fleetStore.secure(name, revision),
         ),
-      life: () => ask(() => fleetStore.life()),
+      runId: () => ask(() => fleetStore.runId()),
       signs: (noted) => ask(async () => fleetStore.signs?.(noted) ?? null),
       watch: (changed, again) =>
         fleetStore.watch(

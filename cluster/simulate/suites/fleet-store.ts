@@ -202,7 +202,7 @@ function faultRules({ expect }: TestRunner, rule: Rule): void {
   )
 
   rule("all processes see the same identifier for the store's current run", async (subject) => {
-    const lives = await Promise.all([subject.open().life(), subject.open().life()])
+    const lives = await Promise.all([subject.open().runId(), subject.open().runId()])
 
     expect(lives[0]).toBe(lives[1] ?? null)
   })
@@ -352,7 +352,7 @@ function closingRules({ expect }: TestRunner, rule: Rule): void {
       store.read("a"),
       store.swap("a", null, ONE, true),
       store.secure("a", "1"),
-      store.life(),
+      store.runId(),
     ].map((call) => call.then(() => "none", codeOf))
     expect(await Promise.all(codes)).toEqual(["CLOSED", "CLOSED", "CLOSED", "CLOSED"])
     expect(told.length).toBe(before)

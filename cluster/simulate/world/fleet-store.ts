@@ -103,7 +103,7 @@ class Store implements MemoryEngine {
             this.#notify(watcher, () => watcher.changed(name, null))
         }),
       secure: (name, revision) => ask(() => this.#secure(name, revision)),
-      life: () => ask(() => String(this.#life)),
+      runId: () => ask(() => String(this.#life)),
       signs: (noted) =>
         ask(() => {
           const run = String(this.#life)

@@ -74,7 +74,7 @@ export class Fleet {
     const metadata = new MetadataCache()
     const endpoints = settings.provider?.endpoints
     this.#parts = {
-      engine: fleetStore,
+      store: fleetStore,
       records,
       identity,
       crypto: withPlaintextKeyring(nodeCrypto),
@@ -91,7 +91,7 @@ export class Fleet {
       endpoint: (client, clientSecret) =>
         tokenEndpoint({ settings: client, clientSecret, metadata, endpoints }),
       send: sendExchange,
-      lives: new Map(),
+      runIds: new Map(),
       network: () => currentNetwork(identity.memberKey),
       lockOrder: new LockContentionTracker(Math.random),
       lastResort: settings.lastResort,
@@ -186,7 +186,7 @@ export class Fleet {
     await Promise.all([...this.#openToHandIn].map((name) => this.#closeAfterHandIn(name)))
     this.#stopWatching()
     this.#slots.close()
-    await this.#parts.engine.close()
+    await this.#parts.store.close()
   }
 }
 

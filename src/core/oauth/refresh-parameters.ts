@@ -6,7 +6,7 @@
 import type { Parsed } from "../base/loose-json.ts"
 import type { RefreshParameters, SigningKey } from "./types.ts"
 
-/** The terms of a login, as the application or the user sets them. */
+/** The refresh parameters of a login, as the application or the user sets them. */
 export interface RefreshParameterOptions {
   /** The resource indicator of the API that the tokens are for, or a list of them (RFC 8707). */
   readonly resource?: string | readonly string[] | undefined

@@ -35,8 +35,8 @@ export interface InvitationNodeOptions {
   readonly signingSeed: Uint8Array
   readonly listen: readonly string[]
   /** The raw Ed25519 key that the other side must prove. Null means any key. */
-  readonly guest: Uint8Array | null
-  /** Also accepts `guest` at this port, which belongs to the member with the same `signingSeed`. */
+  readonly expectedKey: Uint8Array | null
+  /** Also accepts that key at this port, which belongs to the member with the same `signingSeed`. */
   readonly memberPort?: MemberPort | undefined
   /** The longest frame that the other side may send. @defaultValue {@link REQUEST_BYTES_MAX} */
   readonly frameBytesMax?: number
@@ -64,8 +64,15 @@ export type InviterCallResult =
 
 /** @throws QuorateError `INVALID_OPTIONS` if it can't listen on any of the addresses. */
 export async function startInvitationNode(options: InvitationNodeOptions): Promise<InvitationNode> {
-  const { frameBytesMax = REQUEST_BYTES_MAX, guest, listen, refused, signingSeed, visit } = options
-  const expected = guest === null ? null : peerIdText(guest)
+  const {
+    frameBytesMax = REQUEST_BYTES_MAX,
+    expectedKey,
+    listen,
+    refused,
+    signingSeed,
+    visit,
+  } = options
+  const expected = expectedKey === null ? null : peerIdText(expectedKey)
   const gater = memberGater(
     (peerId) => expected === null || peerId === expected,
     () => refused?.(),
@@ -139,7 +146,7 @@ export async function callInviter(options: InviterCallOptions): Promise<InviterC
   const node = await startInvitationNode({
     signingSeed,
     listen,
-    guest: host,
+    expectedKey: host,
     frameBytesMax,
     visit: async (conversation) => settle({ type: "open", conversation }),
   })

@@ -33,7 +33,7 @@ import { proxyOf } from "../../io/http/proxy.ts"
 import type { WorkerSendJob } from "./send-request.ts"
 
 export interface DetachedRefreshWorkerOptions extends InlineRefreshWorkerOptions {
-  readonly files: Pick<RefreshWorkerSetup, "journal" | "lock" | "hostLock">
+  readonly files: { readonly journal: string; readonly lock: string; readonly hostLock: string }
   readonly committer: readonly string[]
   /**
    * The arguments that start the refresh worker. Null if it can't be started.

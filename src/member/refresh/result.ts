@@ -350,7 +350,7 @@ export class ResultBuilder {
    */
   #nextSecret(currentPair: TokenPair, refreshToken: string | null): RefreshSecret {
     if (refreshToken !== null && !hasRefreshParameters(currentPair.refreshBox))
-      return { refreshToken, terms: null }
+      return { refreshToken, refreshParameters: null }
     const current = this.#options.stateMachine.refreshSecret(currentPair)
     return { ...current, refreshToken: refreshToken ?? current.refreshToken }
   }

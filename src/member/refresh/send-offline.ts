@@ -83,8 +83,7 @@ export class OfflineSender {
       pair,
       lock: null,
       prepare: () => {
-        const { refreshToken, terms: refreshParameters } =
-          this.#options.stateMachine.refreshSecret(pair)
+        const { refreshToken, refreshParameters } = this.#options.stateMachine.refreshSecret(pair)
         return endpoint.prepare(refreshToken, refreshParameters)
       },
       send: async (request, { sends }) => {

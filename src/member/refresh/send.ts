@@ -197,8 +197,7 @@ export class RefreshSender {
     pair: TokenPair,
     target: TokenTarget | null,
   ): Promise<RefreshRequest> {
-    const { refreshToken, terms: refreshParameters } =
-      this.#options.stateMachine.refreshSecret(pair)
+    const { refreshToken, refreshParameters } = this.#options.stateMachine.refreshSecret(pair)
     const prepare = (): Promise<PreparedRequest> =>
       endpoint.prepare(refreshToken, refreshParametersForTarget(refreshParameters, target), target)
     const request = await prepare()

@@ -35,7 +35,7 @@ export interface IpcClientOptions {
    */
   readonly lost: () => void
   /** Tells long-running processes whether they will be the next primary process. */
-  readonly heir: (isHeir: boolean) => void
+  readonly successor: (isSuccessor: boolean) => void
 }
 
 /** Longer than the primary process itself waits for a quorum. */
@@ -71,7 +71,7 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     options.link.attach({
       view: (view) => this.#viewChanged(view),
       event: (event) => this.emit(event),
-      heir: options.heir,
+      successor: options.successor,
       closed: () => this.#primaryLost(),
     })
   }

@@ -16,7 +16,7 @@ export interface TokenPairContent extends BoxContent {
   readonly generation: number
   readonly parent: string | null
   readonly refreshToken: string
-  readonly terms: RefreshParameters | null
+  readonly refreshParameters: RefreshParameters | null
   readonly issuedAtMs: number
   readonly resent: boolean
   readonly by: MemberId

@@ -19,17 +19,30 @@ import {
 export interface RefreshSecret {
   readonly refreshToken: string
   /** Null if the refresh token is enough. */
+  readonly refreshParameters: RefreshParameters | null
+}
+
+/** A {@link RefreshSecret} as it is stored. */
+export interface ReleasedSecret {
+  readonly refreshToken: string
   readonly terms: RefreshParameters | null
 }
 
-/** The text that is encrypted. */
-export function serializeRefreshSecret({
+export function toReleasedSecret({
+  refreshParameters,
   refreshToken,
-  terms: refreshParameters,
-}: RefreshSecret): string {
-  return refreshParameters === null
-    ? refreshToken
-    : JSON.stringify({ refreshToken, terms: refreshParameters })
+}: RefreshSecret): ReleasedSecret {
+  return { refreshToken, terms: refreshParameters }
+}
+
+export function fromReleasedSecret({ refreshToken, terms }: ReleasedSecret): RefreshSecret {
+  return { refreshToken, refreshParameters: terms }
+}
+
+/** The text that is encrypted. */
+export function serializeRefreshSecret(secret: RefreshSecret): string {
+  if (secret.refreshParameters === null) return secret.refreshToken
+  return JSON.stringify(toReleasedSecret(secret))
 }
 
 export function encryptRefreshSecret(
@@ -40,13 +53,13 @@ export function encryptRefreshSecret(
   return keyring.seal(
     Buffer.from(serializeRefreshSecret(secret), "utf8"),
     context,
-    secret.terms !== null,
+    secret.refreshParameters !== null,
   )
 }
 
 /**
  * @throws QuorateError `KEY_UNUSABLE` if this member may not open it, or if a later release wrote
- *   terms that this one can't keep.
+ *   parameters that this one can't keep.
  */
 export function decryptRefreshSecret(
   keyring: Keyring,
@@ -54,7 +67,7 @@ export function decryptRefreshSecret(
   context: EncryptionContext,
 ): RefreshSecret {
   const text = Buffer.from(keyring.open(encrypted, context)).toString("utf8")
-  if (!hasRefreshParameters(encrypted)) return { refreshToken: text, terms: null }
+  if (!hasRefreshParameters(encrypted)) return { refreshToken: text, refreshParameters: null }
   const { refreshToken, terms: refreshParameters, ...rest } = asObjectOrEmpty(parseJson(text))
   const { clientKey, dpopKey, idempotencySecret, parameters, ...others } =
     asObjectOrEmpty(refreshParameters)
@@ -65,7 +78,7 @@ export function decryptRefreshSecret(
     (clientKey === undefined || isClientKey(clientKey)) &&
     ["string", "undefined"].includes(typeof idempotencySecret) &&
     Object.keys({ ...rest, ...others }).length === 0
-  if (isWhole) return { refreshToken, terms: refreshParameters as RefreshParameters }
+  if (isWhole) return { refreshToken, refreshParameters: refreshParameters as RefreshParameters }
   throw keyUnusable("the login has parameters that this version does not support", "update quorate")
 }
 

@@ -296,7 +296,7 @@ export class StateMachine {
   }
 
   /**
-   * Returns the refresh token of a pair and the terms of its login.
+   * Returns the refresh token of a pair and the refresh parameters of its login.
    *
    * @throws QuorateError `KEY_UNUSABLE` as `decryptRefreshSecret` does.
    */

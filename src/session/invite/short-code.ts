@@ -72,7 +72,7 @@ export async function offerShortCode(parts: ShortCodeOptions): Promise<ShortCode
   const node: InvitationNode = await startInvitationNode({
     signingSeed: nodeCrypto.randomBytes(SEED_BYTES),
     listen: address === undefined ? [] : [address.replace(/\d+$/, "0")],
-    guest: null,
+    expectedKey: null,
     visit: async (conversation) => {
       const first = !guessed
       guessed = true

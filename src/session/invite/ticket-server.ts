@@ -89,7 +89,7 @@ export class Invitation {
       signingSeed: options.identity.signingSeed,
       listen: listen.map((address) => withPort(address, 0)),
       memberPort: isFixed ? options.memberPort : undefined,
-      guest: publicKey,
+      expectedKey: publicKey,
       visit: async (conversation) =>
         invitation === null ? undefined : invitation.#talkTo(conversation),
       refused: () => options.attempted({ type: "stranger" }),

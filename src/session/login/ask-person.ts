@@ -68,13 +68,13 @@ export function runInteractiveLogin(
           expiresAt: Date.now() + expiresInSeconds * 1_000,
         }),
       )
-    return deviceLogin(server, show, { parameters, resources, terms: refreshParameters })
+    return deviceLogin(server, show, { parameters, resources, refreshParameters })
   }
   return browserLogin(server, {
     redirect,
     parameters,
     resources,
-    terms: refreshParameters,
+    refreshParameters,
     async show(url) {
       progress?.(
         withPrintableText({ type: "page", url, redirectUri: redirect.uri, scope: server.scope }),

@@ -94,7 +94,7 @@ const PAUSE_FOR_OTHERS_MS = [2, 6] as const
 const TROUBLE_MS = { min: 500, max: 2_000, growth: 1.5, ceiling: 15_000 }
 
 interface CurrentRole extends PrimaryMember {
-  readonly role: "host" | "guest"
+  readonly role: "primary" | "ipc-client"
   /** True once the primary process is gone. */
   lost: boolean
   /** Tells the primary process that this IPC client isn't a short command. */
@@ -131,7 +131,7 @@ export class PrimaryElection {
   }
 
   /** Null between two primary processes. */
-  get role(): "host" | "guest" | null {
+  get role(): "primary" | "ipc-client" | null {
     return this.#currentRole?.role ?? null
   }
 
@@ -215,7 +215,7 @@ export class PrimaryElection {
     const coordinator = new IpcClient({
       link,
       clock: this.#options.clock,
-      heir: (isSuccessor) => {
+      successor: (isSuccessor) => {
         this.#othersFirst = !isSuccessor
         if (isSuccessor) this.#options.prepare()
       },
@@ -227,7 +227,7 @@ export class PrimaryElection {
     })
     const close = (): Promise<void> => coordinator.close()
     const stay = (): void => link.note({ type: "stays" })
-    const role: CurrentRole = { role: "guest", coordinator, lost: link.ended, stay, close }
+    const role: CurrentRole = { role: "ipc-client", coordinator, lost: link.ended, stay, close }
     return role
   }
 
@@ -248,7 +248,7 @@ export class PrimaryElection {
       void aside.then(() => this.#seekAgain())
     }
     const hosted = await this.#options.host(lock, again)
-    const role: CurrentRole = { role: "host", lost: false, stay: () => {}, ...hosted }
+    const role: CurrentRole = { role: "primary", lost: false, stay: () => {}, ...hosted }
     return role
   }
 
@@ -256,10 +256,10 @@ export class PrimaryElection {
     if (role === null || role.lost) return false
     this.#currentRole = role
     this.#options.log?.info(
-      role.role === "host" ? "became the primary process" : "connected to the primary process",
+      role.role === "primary" ? "became the primary process" : "connected to the primary process",
     )
     this.coordinator.connect(role.coordinator)
-    if (role.role === "host") {
+    if (role.role === "primary") {
       const stop = (): Promise<void> => this.#stopServing(role)
       this.#unwatch = watchStopSignal({ stop, resume: () => this.#seekAgain() })
     } else {

@@ -114,12 +114,12 @@ async function serve(
       coordinator,
       close: async () => {
         stay()
-        const courierLock = (): MachineLock => machineLock(profile.directory.courierLock)
+        const workerLock = (): MachineLock => machineLock(profile.directory.courierLock)
         // Run every step, even if an earlier one fails. If the member went on without its lock, it
         // would serve IPC clients beside the next primary process. If the lock stayed taken, no
         // process could become the primary while this application runs.
         await inOrder([
-          () => waitUntilSafeToExit({ coordinator, clock: systemClock, lock: courierLock }),
+          () => waitUntilSafeToExit({ coordinator, clock: systemClock, lock: workerLock }),
           () => updateTokenCache(coordinator, storage, profile.atRest),
           () => ipcClients.close(),
           () => coordinator.close(),

@@ -130,13 +130,13 @@ export class StandbyLogin {
     ])
     if (basis === this.#checked) return
     this.#checked = basis
-    void this.#checkInTurn(wasRestored ? (binding?.id ?? null) : null)
+    void this.#queueCheck(wasRestored ? (binding?.id ?? null) : null)
   }
 
   /** Checks the binding against the disk, whatever the status says. Never rejects. */
   check(): Promise<void> {
     this.reload()
-    return this.#binding?.id == null ? this.settled() : this.#checkInTurn(null)
+    return this.#binding?.id == null ? this.settled() : this.#queueCheck(null)
   }
 
   /** Resolves when all work that has started is done. Never rejects. */
@@ -144,7 +144,7 @@ export class StandbyLogin {
     await this.#queue
   }
 
-  #checkInTurn(restoredId: string | null): Promise<void> {
+  #queueCheck(restoredId: string | null): Promise<void> {
     return this.#serially(() => this.#check(restoredId)).then(
       () => this.#changed(null),
       (error: unknown) => {

@@ -11,6 +11,7 @@ import type { Storage } from "../../core/ports/storage.ts"
 import { loginHistory } from "../../core/standby/login-history.ts"
 import { foundingMembers, type MembersFile } from "../../io/wire/members.ts"
 import { readMark } from "../../member/membership/mark.ts"
+import { toReleasedSecret } from "../../member/state/refresh-secret.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
 import { ServerClock } from "../../member/time/server-clock.ts"
 import { blobText } from "../profile/blob-text.ts"
@@ -67,7 +68,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
   if (pair === null) return { ...NO_ACCESS, ...common, ...loggedOut }
   const { accessToken = "", request, target, targets } = machine.accessBox(pair) ?? {}
   const login = {
-    ...machine.refreshSecret(pair),
+    ...toReleasedSecret(machine.refreshSecret(pair)),
     ...common,
     epoch,
     subject: pair.subject,

@@ -55,7 +55,7 @@ export async function linkTo(path: string): Promise<IpcLink> {
   const contact = await connectToPrimary(path, 60_000)
   if (contact.type !== "link") throw new Error(`no link: ${contact.type}`)
   onTestFinished(() => contact.link.close())
-  contact.link.attach({ view: () => {}, event: () => {}, heir: () => {}, closed: () => {} })
+  contact.link.attach({ view: () => {}, event: () => {}, successor: () => {}, closed: () => {} })
   return contact.link
 }
 

@@ -46,7 +46,7 @@ test("an IPC client with too many unanswered requests gets an error, and the oth
 test("an IPC client beyond the limit is turned away with an explanation", async () => {
   const { path, server } = await serveMember()
   await Promise.all(Array.from({ length: CLIENTS_MAX }, () => linkTo(path)))
-  expect(server.guests).toBe(CLIENTS_MAX)
+  expect(server.clients).toBe(CLIENTS_MAX)
 
   const contact = await connectToPrimary(path, PATIENCE_MS)
 
@@ -123,7 +123,7 @@ test.runIf(isPosix)(
     if (contact.type !== "link") throw new Error(contact.type)
     const view = new Promise((resolve) => {
       const closed = (): void => resolve("closed")
-      contact.link.attach({ view: resolve, event: () => {}, heir: () => {}, closed })
+      contact.link.attach({ view: resolve, event: () => {}, successor: () => {}, closed })
     })
 
     expect(await view).toMatchObject({ token: TOKEN })
@@ -241,17 +241,17 @@ test("an IPC client that does not read its messages is disconnected, and the mem
   const { path, member, server } = await serveMember()
   const socket = await rawConnection(path)
   socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "1" }))
-  await vi.waitFor(() => expect(server.guests).toBe(1))
+  await vi.waitFor(() => expect(server.clients).toBe(1))
   socket.pause()
 
-  for (let n = 1; n <= 60 && server.guests > 0; n += 1) {
+  for (let n = 1; n <= 60 && server.clients > 0; n += 1) {
     member.current = { ...TOKEN, accessToken: "x".repeat(60_000), generation: n }
     const event: CoordinatorEvent = { type: "token", token: member.current }
     member.tell(event)
     await new Promise((resolve) => void setImmediate(resolve))
   }
 
-  expect(server.guests).toBe(0)
+  expect(server.clients).toBe(0)
 })
 
 test.runIf(isPosix)(

@@ -28,7 +28,7 @@ async function startNode(options: Partial<InvitationNodeOptions> = {}): Promise<
   const door = await startInvitationNode({
     signingSeed: host,
     listen: LOOPBACK,
-    guest: publicKeyOfSeed(guest),
+    expectedKey: publicKeyOfSeed(guest),
     visit: async (conversation) => void visits.push(conversation),
     refused: () => (refusals += 1),
     ...options,
@@ -84,7 +84,7 @@ test("a device with another key gets no stream, and the rejection is counted", a
 })
 
 test("a joining device does not speak to a device with another key than the inviter's", async () => {
-  const door = await startNode({ guest: null })
+  const door = await startNode({ expectedKey: null })
 
   const answer = await knocked(door.addresses, guest, publicKeyOfSeed(other))
 

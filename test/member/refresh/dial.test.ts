@@ -20,7 +20,10 @@ function member(): {
   const shared = {
     clock: { nowMs: () => 0, uptimeMs: () => 0 },
     carryOver: { isOpen: false },
-    stateMachine: { state, refreshSecret: () => ({ refreshToken: "token", terms: null }) },
+    stateMachine: {
+      state,
+      refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }),
+    },
     endpoint: () => endpoint,
     targets: { choose: () => null, suffix: () => "" },
     worker: { dial: (url: string) => events.push(`dial ${url}`), intend: () => {} },

@@ -19,7 +19,12 @@ async function guest(): Promise<{
 }> {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
-  const coordinator = new IpcClient({ link, clock: systemClock, lost: () => {}, heir: () => {} })
+  const coordinator = new IpcClient({
+    link,
+    clock: systemClock,
+    lost: () => {},
+    successor: () => {},
+  })
   onTestFinished(() => coordinator.close())
   return { coordinator, member }
 }

@@ -51,7 +51,7 @@ class Liar {
       generation: currentPair.generation + 1,
       parent: currentPair.lineage,
       refreshToken: "junk-refresh",
-      terms: null,
+      refreshParameters: null,
       tokens: {
         accessToken,
         tokenType: "Bearer",

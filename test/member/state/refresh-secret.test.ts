@@ -13,7 +13,11 @@ const CONTEXT = encryptionContext("cluster", { epoch: 1, generation: 2, parent: 
 const TERMS = { parameters: [["resource", "https://api.example/"]] } as const
 
 test("a login without refresh parameters is encrypted as 0.1.0 reads it", () => {
-  const sealed = encryptRefreshSecret(keyring, { refreshToken: "RT1", terms: null }, CONTEXT)
+  const sealed = encryptRefreshSecret(
+    keyring,
+    { refreshToken: "RT1", refreshParameters: null },
+    CONTEXT,
+  )
 
   expect(sealed.algorithm).toBe("A256GCM")
   expect(Buffer.from(keyring.open(sealed, CONTEXT)).toString()).toBe("RT1")
@@ -24,10 +28,13 @@ const dpopKey = newSigningKey()
 test.each([TERMS, { ...TERMS, dpopKey, idempotencySecret: "s" }])(
   "a login with refresh parameters has another algorithm's name: %#",
   (refreshParameters) => {
-    const secret = { refreshToken: "RT1", terms: refreshParameters }
+    const secret = { refreshToken: "RT1", refreshParameters }
     const sealed = encryptRefreshSecret(keyring, secret, CONTEXT)
 
     expect(sealed.algorithm).toBe("A256GCM+terms")
+    expect(Buffer.from(keyring.open(sealed, CONTEXT)).toString()).toBe(
+      JSON.stringify({ refreshToken: "RT1", terms: refreshParameters }),
+    )
     expect(decryptRefreshSecret(keyring, sealed, CONTEXT)).toEqual(secret)
     expect(() => keyring.open({ ...sealed, algorithm: "A256GCM" }, CONTEXT)).toThrow("belong")
   },

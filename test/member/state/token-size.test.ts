@@ -77,7 +77,7 @@ function write(state: ClusterState, refreshToken: string, tokens: TokenResponse)
     generation: 2,
     parent: "p".repeat(43),
     refreshToken,
-    terms: null,
+    refreshParameters: null,
     tokens,
     issuedAtMs: Date.now(),
     resent: true,

@@ -124,7 +124,7 @@ test("a device at the dialled address gets nothing without the ticket's secret, 
   const impostor = await startInvitationNode({
     signingSeed: randomBytes(32),
     listen: ["/ip4/127.0.0.1/tcp/0"],
-    guest: null,
+    expectedKey: null,
     visit: async () => void (visits += 1),
   })
   onTestFinished(() => impostor.close())

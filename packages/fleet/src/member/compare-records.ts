@@ -28,7 +28,7 @@ export function emptyRecord(name: string): FleetRecord {
   const keys = [{ number: FLEET_KEY_NUMBER, wraps: [] }]
   return {
     index: 0,
-    life: null,
+    runId: null,
     claim: null,
     state: { ...initialClusterState(name, [member]), keys },
   }

@@ -8,7 +8,7 @@ import type { Clock } from "#internal/core/ports/clock"
 
 /**
  * The pauses between two reads, in ms. They are short, because after a restore a process with newer
- * data must reach the store before others refresh (`store-life.ts`).
+ * data must reach the store before others refresh (`store-run.ts`).
  */
 const PAUSE_MS = { away: 100, waiting: 1_000, doubtful: 60_000, max: 3_000 }
 

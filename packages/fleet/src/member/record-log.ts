@@ -29,14 +29,14 @@ import {
   withTrimmedAuditLog,
   withSuspectedTokenUser,
 } from "./compare-records.ts"
-import { readStoreRunId, LOST_RECORD_RUN_ID_PREFIX } from "./store-life.ts"
+import { readStoreRunId, LOST_RECORD_RUN_ID_PREFIX } from "./store-run.ts"
 
 /** What identifies this process in a claim. */
 export type Claimant = Pick<SenderClaim, "host" | "run">
 
 interface RecordLogOptions extends Pick<
   FleetLoginOptions,
-  "engine" | "name" | "records" | "clock" | "claimant" | "lives" | "server" | "lockOrder"
+  "store" | "name" | "records" | "clock" | "claimant" | "runIds" | "server" | "lockOrder"
 > {
   /** The spool from which this process would send now. See {@link Claim}. */
   readonly spool: () => string | null
@@ -109,7 +109,7 @@ export class RecordLog {
 
   /** True if the store had forgotten the record's refresh lock, and perhaps a later one. */
   get isPutBack(): boolean {
-    return this.#record.life?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true
+    return this.#record.runId?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true
   }
 
   /** True if the store has no record of this login, and this process knows none either. */
@@ -123,7 +123,7 @@ export class RecordLog {
    * process seems to know it.
    */
   async askOthers(): Promise<void> {
-    const { clock, engine: store, name } = this.#options
+    const { clock, store, name } = this.#options
     if (store.notify === undefined) return
     this.isAskingOthers = true
     const untilMs = clock.nowMs() + PUT_BACK_MS
@@ -159,16 +159,16 @@ export class RecordLog {
         if (!this.canBeTaken(entry)) return this.#handlers.ended(id, "refused")
       }
       for (let isFresh = false, isOver = false; !isOver; isFresh = true) {
-        // Only logins and turns note the store's life (`store-life.ts`).
-        let life: string | null = null
-        if (entry.type === "lock") life = await this.#lifeWhenLockAllowed()
-        if (entry.type === "login") life = await this.#options.engine.life()
-        const from = this.#record.life
+        // Only logins and refresh locks note the store's run ID (`store-run.ts`).
+        let runId: string | null = null
+        if (entry.type === "lock") runId = await this.#runIdWhenLockAllowed()
+        if (entry.type === "login") runId = await this.#options.store.runId()
+        const from = this.#record.runId
         isOver = await this.#afterLastWork(() => {
           // This process has put back what the store had forgotten, so it has to look at the
           // store's life again.
-          if (entry.type === "lock" && this.#record.life !== from) return Promise.resolve(false)
-          return this.#commit(id, entry, life, isFresh)
+          if (entry.type === "lock" && this.#record.runId !== from) return Promise.resolve(false)
+          return this.#commit(id, entry, runId, isFresh)
         })
       }
     } catch (error) {
@@ -192,7 +192,7 @@ export class RecordLog {
    */
   async secure(lock: number, attempt: number): Promise<string | null> {
     try {
-      if (attempt > 1) await this.#lifeWhenLockAllowed()
+      if (attempt > 1) await this.#runIdWhenLockAllowed()
       // `within` returns null if there was no time, and that must not look like a permission.
       const securing = this.#afterLastWork(async () => ({
         refusal: await this.#secure(lock, attempt),
@@ -215,7 +215,7 @@ export class RecordLog {
   }
 
   async #secure(lock: number, attempt: number): Promise<string | null> {
-    const { engine: store, name } = this.#options
+    const { store, name } = this.#options
     for (let tries = 0; tries < SECURE_TRIES; tries += 1) {
       if (!(await this.#isClaimed(lock, attempt))) return "claimed_elsewhere"
       if (typeof this.#revision !== "string") return "store_unsecured"
@@ -259,11 +259,11 @@ export class RecordLog {
   }
 
   /** Waits until a refresh lock may be taken, and returns the store's life at that time. */
-  async #lifeWhenLockAllowed(): Promise<string | null> {
+  async #runIdWhenLockAllowed(): Promise<string | null> {
     const { clock } = this.#options
     for (;;) {
-      const { fromMs, life } = await readStoreRunId(this.#options, this.#record.life)
-      if (fromMs <= clock.nowMs() || this.#closed) return life
+      const { fromMs, runId } = await readStoreRunId(this.#options, this.#record.runId)
+      if (fromMs <= clock.nowMs() || this.#closed) return runId
       await pause(clock, fromMs - clock.nowMs())
       await this.read()
     }
@@ -277,7 +277,7 @@ export class RecordLog {
   async #commit(
     id: string,
     entry: LogEntry,
-    life: string | null,
+    runId: string | null,
     isFresh: boolean,
   ): Promise<boolean> {
     const isLock = entry.type === "lock"
@@ -304,7 +304,7 @@ export class RecordLog {
     const claim = isLock ? this.#newClaim(index, 1) : before.claim
     const next = {
       index,
-      life: isLock || isLogin ? life : before.life,
+      runId: isLock || isLogin ? runId : before.runId,
       claim,
       state: withTrimmedAuditLog(state),
     }
@@ -334,7 +334,7 @@ export class RecordLog {
 
   /** Writes the record, unless another process was faster. */
   async #swap(next: FleetRecord, tell: boolean): Promise<boolean> {
-    const { engine: store, name, records, stateMachine } = this.#options
+    const { store, name, records, stateMachine } = this.#options
     const bytes = records.seal(encodeFleetRecord(next), name)
     const revision = await store.swap(name, this.#revision ?? null, bytes, tell)
     if (revision === null) return false
@@ -346,7 +346,7 @@ export class RecordLog {
 
   /** Reads the store's record, or puts back what the store has forgotten. */
   async #readStore(notice: StoreRecord | null = null): Promise<void> {
-    const { engine: store, name, stateMachine } = this.#options
+    const { store, name, stateMachine } = this.#options
     for (let isNotice = notice !== null; ; isNotice = false) {
       const stored = isNotice ? notice : await store.read(name)
       const revision = stored?.revision ?? null
@@ -373,9 +373,9 @@ export class RecordLog {
       const lost =
         stored === null || known.state.lock?.doubt != null
           ? `${LOST_RECORD_RUN_ID_PREFIX} ${this.#options.claimant.run}.${index}`
-          : theirs.life
-      const life = lost?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true ? lost : known.life
-      if (await this.#swap({ ...known, index, life }, true)) {
+          : theirs.runId
+      const runId = lost?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true ? lost : known.runId
+      if (await this.#swap({ ...known, index, runId }, true)) {
         this.#handlers.putBack()
         return this.#handlers.reached()
       }

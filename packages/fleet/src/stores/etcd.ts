@@ -151,7 +151,7 @@ class EtcdFleetStore extends Store implements FleetStore {
     return firstValues(reply)[0]?.toString() === revision
   }
 
-  async life(): Promise<string | null> {
+  async runId(): Promise<string | null> {
     const { header } = await this.#ask("kv/range", { key: this.#keys("").change })
     const { cluster_id: id } = (header ?? {}) as Json
     return typeof id === "string" ? id : null

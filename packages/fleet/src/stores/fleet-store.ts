@@ -72,7 +72,7 @@ export interface FleetStore {
    * Identifies the store's current life. It changes with a restart or a failover. Null if the store
    * doesn't say.
    */
-  life(): Promise<string | null>
+  runId(): Promise<string | null>
   /**
    * Returns signs of lost writes. Absent if {@link FleetStore.life} changes with every restore and
    * every loss.

@@ -138,9 +138,9 @@ class PostgresFleetStore extends Store implements FleetStore {
     return rows.length > 0 && !isWarned
   }
 
-  async life(): Promise<string | null> {
-    const life = (await nullIfWithheld(this.#ask(READ_TIMELINE_SQL, [])))?.rows[0]?.["life"]
-    return typeof life === "string" ? life : null
+  async runId(): Promise<string | null> {
+    const runId = (await nullIfWithheld(this.#ask(READ_TIMELINE_SQL, [])))?.rows[0]?.["life"]
+    return typeof runId === "string" ? runId : null
   }
 
   async signs(noted: string | null): Promise<DataLossIndicators | null> {

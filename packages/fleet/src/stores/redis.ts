@@ -137,7 +137,7 @@ class RedisFleetStore extends Store implements FleetStore {
   /** The node of a cluster that has the keys. */
   #node: RedisNode | null = null
   /** If Redis refused to name its life, don't ask again before this time, by `performance.now`. */
-  #askLifeAtMs = 0
+  #askRunIdAtMs = 0
 
   constructor(dialer: RedisDialer, prefix: string, replicas: number | null) {
     super({
@@ -216,18 +216,18 @@ class RedisFleetStore extends Store implements FleetStore {
     })
   }
 
-  async life(): Promise<string | null> {
-    if (performance.now() < this.#askLifeAtMs) return null
+  async runId(): Promise<string | null> {
+    if (performance.now() < this.#askRunIdAtMs) return null
     const info = await nullIfWithheld(
       this.#ask(this.#records, (link) => link.call("INFO", "server")),
     )
-    if (info === null) this.#askLifeAtMs = performance.now() + REFUSED_MS
+    if (info === null) this.#askRunIdAtMs = performance.now() + REFUSED_MS
     return /^run_id:(\w+)/m.exec(String(info))?.[1] ?? null
   }
 
   /** Each restart counts as a new life, because Redis may have lost its last second. */
   async signs(noted: string | null): Promise<DataLossIndicators | null> {
-    const run = await this.life()
+    const run = await this.runId()
     return run === null ? null : { run, text: run, isNew: run !== noted }
   }
 

@@ -11,7 +11,7 @@ import { withDeadline } from "./retry.ts"
 const FIRST_MS = 50
 /**
  * The longest pause before subscribing again, in ms. After a restore, a process that has newer data
- * must be back before others refresh. See `member/store-life.ts`.
+ * must be back before others refresh. See `member/store-run.ts`.
  */
 const PAUSE_MAX_MS = 3_000
 /**

@@ -39,7 +39,7 @@ export interface FleetRecord {
    * The ID of the store's current run when the newest login was made or the last refresh lock was
    * taken. Null if the store doesn't have such an ID.
    */
-  readonly life: string | null
+  readonly runId: string | null
   readonly claim: SenderClaim | null
   readonly state: ClusterState
 }
@@ -63,16 +63,17 @@ const schema = z.strictObject({
 /**
  * @throws FrameError if the record is too long, or if {@link decodeFleetRecord} would reject it.
  */
-export function encodeFleetRecord(record: FleetRecord): Uint8Array {
+export function encodeFleetRecord({ runId, ...record }: FleetRecord): Uint8Array {
   const claim = record.claim && withTurn(record.claim)
-  return pack(check(schema, { ...record, claim, state: encodeState(record.state) }))
+  return pack(check(schema, { ...record, life: runId, claim, state: encodeState(record.state) }))
 }
 
 /** @throws only FrameError. */
 export function decodeFleetRecord(packed: Uint8Array): FleetRecord {
-  const record = check(schema, unpack(packed))
+  const { life, ...record } = check(schema, unpack(packed))
   return {
     ...record,
+    runId: life,
     claim: record.claim && withLock(record.claim),
     state: decodeState(record.state),
   }

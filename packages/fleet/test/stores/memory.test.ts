@@ -39,11 +39,11 @@ test("a failover of the memory engine loses the last writes, but none that was s
   await fleetStore.secure("a", first)
   await fleetStore.swap("a", first, TWO, false)
   await fleetStore.swap("b", null, TWO, false)
-  const life = await fleetStore.life()
+  const runId = await fleetStore.runId()
 
   store.restart(1)
   expect([(await fleetStore.read("a"))?.bytes, await fleetStore.read("b")]).toEqual([TWO, null])
-  expect(await fleetStore.life()).not.toBe(life)
+  expect(await fleetStore.runId()).not.toBe(runId)
 
   const second = await fleetStore.swap("b", null, TWO, false)
   store.restart(9)

@@ -69,7 +69,7 @@ export class ActivityLog {
     if (before === null) return
     this.#members(before, view, atMs)
     this.#quorum(view, atMs)
-    this.#turns(view, atMs)
+    this.#locks(view, atMs)
     this.#tokenChanged(before, view, atMs)
     if (state !== this.#state) this.addNews(this.#state, atMs)
   }
@@ -94,7 +94,7 @@ export class ActivityLog {
     this.addNews("lost-quorum", atMs)
   }
 
-  #turns({ epoch, generation, holder: who }: ClusterView, atMs: number): void {
+  #locks({ epoch, generation, holder: who }: ClusterView, atMs: number): void {
     if (who === null) return
     const open = this.#lock
     const isKnown = open?.who === who && open.epoch === epoch && open.generation === generation

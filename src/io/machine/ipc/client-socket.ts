@@ -42,7 +42,7 @@ export interface IpcClientHandlers {
   readonly view: (view: PrimaryView) => void
   readonly event: (event: PassedEvent) => void
   /** Tells this IPC client whether it should host the profile next. */
-  readonly heir: (isHeir: boolean) => void
+  readonly successor: (isSuccessor: boolean) => void
   /**
    * Called once if the primary process has gone or broken the protocol, before the waiting requests
    * fail.
@@ -280,7 +280,7 @@ class Link implements IpcLink {
       case "attempt":
         return this.#handlers?.event(frame)
       case "heir":
-        return this.#handlers?.heir(frame.isHeir)
+        return this.#handlers?.successor(frame.isHeir)
       case "answer": {
         const { id, type: _, view, ...result } = frame
         this.#handlers?.view(view)

@@ -57,7 +57,7 @@ const NEWS_MS = 100
 
 export interface IpcServer {
   /** How many IPC clients have been welcomed and are still connected. */
-  readonly guests: number
+  readonly clients: number
   /** Removes the socket and ends every connection. Has no effect if it is already closed. */
   close(): Promise<void>
 }
@@ -106,8 +106,8 @@ export async function serveProfile(
     throw error
   }
   return {
-    get guests() {
-      return primary.guests
+    get clients() {
+      return primary.clients
     },
     close,
   }
@@ -158,8 +158,8 @@ class PrimaryServer {
   readonly #secret: Uint8Array | null
   readonly #greeting: Greeting = ownGreeting()
   readonly #connections = new Set<Connection>()
-  readonly #successors = createSuccessorQueue<Connection>((to, isHeir) =>
-    to.send({ type: "heir", isHeir }),
+  readonly #successors = createSuccessorQueue<Connection>((to, isSuccessor) =>
+    to.send({ type: "heir", isHeir: isSuccessor }),
   )
   readonly #unsubscribe: () => void
   /** Events that IPC clients get together with the next view. */
@@ -174,7 +174,7 @@ class PrimaryServer {
     this.#unsubscribe = coordinator.subscribe((event) => this.#onEvent(event))
   }
 
-  get guests(): number {
+  get clients(): number {
     let ipcClients = 0
     for (const { welcomed } of this.#connections) if (welcomed) ipcClients += 1
     return ipcClients
@@ -235,7 +235,7 @@ class PrimaryServer {
     this.#pushing = false
     const news = this.#news
     this.#news = []
-    if (this.guests === 0) return
+    if (this.clients === 0) return
     // An IPC client that hears of a member looks at its status, so that must be up to date by then.
     const frames = [
       ...news.filter(({ type }) => type !== "member"),

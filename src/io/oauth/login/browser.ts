@@ -80,7 +80,7 @@ export async function browserLogin(
     repeatMs = CODE_EXCHANGE_RETRY_MS,
     redirect,
     show,
-    terms: refreshParameters = null,
+    refreshParameters = null,
     resources = resourcesOf(refreshParameters),
   }: BrowserLoginOptions,
 ): Promise<LoginResponse> {

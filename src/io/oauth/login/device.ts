@@ -67,7 +67,7 @@ export async function deviceLogin(
   show: (code: DeviceCode) => void,
   {
     parameters = {},
-    terms: refreshParameters = null,
+    refreshParameters = null,
     resources = resourcesOf(refreshParameters),
   }: LoginExtras = {},
 ): Promise<LoginResponse> {
@@ -88,7 +88,7 @@ export async function deviceLogin(
     completeUrl: code.verification_uri_complete ?? null,
     expiresInSeconds: code.expires_in,
   })
-  return poll(at, code, { intervalSeconds, terms: refreshParameters })
+  return poll(at, code, { intervalSeconds, refreshParameters })
 }
 
 /**
@@ -113,8 +113,8 @@ async function poll(
   code: DeviceAuthorizationResponse,
   {
     intervalSeconds,
-    terms: refreshParameters,
-  }: { readonly intervalSeconds: number; readonly terms: RefreshParameters | null },
+    refreshParameters,
+  }: { readonly intervalSeconds: number; readonly refreshParameters: RefreshParameters | null },
 ): Promise<LoginResponse> {
   const { signal } = at.request
   const endsAtMs = performance.now() + code.expires_in * 1_000
@@ -123,7 +123,7 @@ async function poll(
   while (performance.now() < endsAtMs) {
     await loginStep(signal, () => longPause(seconds * 1_000, { signal }))
     const answer = await loginStep(signal, () =>
-      askForTokens(at, code.device_code, { isRepeated, terms: refreshParameters }),
+      askForTokens(at, code.device_code, { isRepeated, refreshParameters }),
     )
     if (typeof answer !== "string") return answer
     // Ask less often if the server wants that, and also if the connection failed.
@@ -153,8 +153,8 @@ async function askForTokens(
   deviceCode: string,
   {
     isRepeated,
-    terms: refreshParameters,
-  }: { readonly isRepeated: boolean; readonly terms: RefreshParameters | null },
+    refreshParameters,
+  }: { readonly isRepeated: boolean; readonly refreshParameters: RefreshParameters | null },
 ): Promise<LoginResponse | string> {
   const issuedAtMs = Date.now()
   const { authentication, client, request, server } = at

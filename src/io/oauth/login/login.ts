@@ -62,7 +62,7 @@ export interface LoginServer {
 export interface LoginExtras {
   /** Parameters that are only for the server's login page, such as `login_hint`. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
-  readonly terms?: RefreshParameters | null | undefined
+  readonly refreshParameters?: RefreshParameters | null | undefined
   /** The APIs for which tokens may be needed later. @defaultValue those in `terms` */
   readonly resources?: readonly string[] | undefined
 }

@@ -55,7 +55,7 @@ test("a primary process that closes removes its socket and disconnects its IPC c
   const { path, server } = await serveMember()
   const link = await linkTo(path)
   const ended = new Promise<void>((closed) => {
-    link.attach({ view: () => {}, event: () => {}, heir: () => {}, closed })
+    link.attach({ view: () => {}, event: () => {}, successor: () => {}, closed })
   })
 
   await server.close()
@@ -120,7 +120,7 @@ test("an IPC client gets the member's state with the welcome, and each change on
   link.attach({
     view: (view) => views.push(view),
     event: () => {},
-    heir: () => {},
+    successor: () => {},
     closed: () => {},
   })
   expect(link.view.token).toBe(null)
@@ -141,7 +141,7 @@ test("an IPC client is told about the member's refreshes and connections as they
   link.attach({
     view: () => {},
     event: (event) => heard.push(event),
-    heir: () => {},
+    successor: () => {},
     closed: () => {},
   })
   const attempt: AttemptEvent = {
@@ -172,7 +172,7 @@ test("changes of the state are collected for a moment before they are sent to IP
   link.attach({
     view: ({ token }) => heard.push(token === null ? "no token" : "a token"),
     event: ({ type }) => heard.push(type),
-    heir: () => {},
+    successor: () => {},
     closed: () => {},
   })
   // The primary process sends its response after everything that it has sent before. So once this
@@ -197,7 +197,7 @@ test("an IPC client's demands reach the member, and its calls return the respons
   const { path, member } = await serveMember()
   const link = await linkTo(path)
   const closed = vi.fn<() => void>()
-  link.attach({ view: () => {}, event: () => {}, heir: () => {}, closed })
+  link.attach({ view: () => {}, event: () => {}, successor: () => {}, closed })
   link.note({ type: "demand", epoch: 1, generation: 4, force: true })
   link.note({ type: "used" })
   member.failure = new QuorateError("NO_QUORUM", "retryable", "nobody there", { hint: "wait" })
@@ -220,7 +220,7 @@ test("the two IPC clients that stay longest are the next primary processes, and 
   for (const name of ["a", "command", "b", "c", "d"]) {
     const link = await linkTo(path)
     const successor = (isHeir: boolean): void => void told.push(`${name} ${isHeir}`)
-    link.attach({ view: () => {}, event: () => {}, heir: successor, closed: () => {} })
+    link.attach({ view: () => {}, event: () => {}, successor, closed: () => {} })
     if (name !== "command") link.note({ type: "stays" })
     links.set(name, link)
     await link.call({ type: "look" }, 1_000)

@@ -143,7 +143,7 @@ test.runIf(isPosix)(
     const second = election(place)
     await second.take()
 
-    expect([first.role, second.role]).toEqual(["host", "guest"])
+    expect([first.role, second.role]).toEqual(["primary", "ipc-client"])
     expect(second.coordinator.token()).toEqual(TOKEN)
     expect(place.socket).not.toBe(taken)
   },

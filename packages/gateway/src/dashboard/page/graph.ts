@@ -36,7 +36,7 @@ export class Graph {
   readonly #nodes = new ElementList<Member, { root: Element }>(byId("nodes"), newNode)
   readonly #login = byId("login")
   /** Marks the member that has the turn. */
-  readonly #turn = byId("turn")
+  readonly #lock = byId("turn")
   /** Shows the path of a turn that is over already. */
   readonly #trip = byId("trip")
   readonly #wave = byId("wave")
@@ -148,8 +148,8 @@ export class Graph {
     this.#shownMs = newest?.atMs ?? this.#shownMs ?? 0
     if (isNew) this.#play(newest)
     const place = holder === null ? null : this.#towards(holder)
-    setAttributeIfChanged(this.#turn, "data-shown", place === null ? "no" : "yes")
-    if (place !== null) this.#turn.style.transform = moved(place)
+    setAttributeIfChanged(this.#lock, "data-shown", place === null ? "no" : "yes")
+    if (place !== null) this.#lock.style.transform = moved(place)
   }
 
   #play({ who }: Refresh): void {
