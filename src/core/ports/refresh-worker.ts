@@ -1,5 +1,5 @@
 /**
- * The refresh worker (the "courier") sends a refresh request, records what happens to it, and
+ * The refresh worker sends a refresh request, records what happens to it, and
  * evaluates the records of earlier requests.
  */
 

@@ -2,7 +2,7 @@
  * The entries of the log. `state/apply.ts` decides what each one does to the shared state, and
  * whether it takes effect at all.
  *
- * All names here are stored or sent, so they stay as they are.
+ * All names here are stored or sent. To rename one, map it in `io/wire/released-names.ts`.
  */
 
 import type { CauseCode, ProviderSettings } from "../oauth/types.ts"

@@ -142,7 +142,7 @@ export interface ResultSignature {
 }
 
 /**
- * The number of a refresh lock (a "turn"). It is the log index of the entry that acquired the lock,
+ * The number of a refresh lock. It is the log index of the entry that acquired the lock,
  * so it is never used again.
  */
 export type LockNumber = number

@@ -290,7 +290,7 @@ export class RecordLog {
     const before = this.#record
     const isLogin = entry.type === "login"
     const nowMs = Math.floor(this.#options.server.nowMs())
-    // Turns are numbered by time, because a refresh lock that the store has forgotten must not have
+    // Locks are numbered by time, because a refresh lock that the store has forgotten must not have
     // a higher number than a later one.
     const index = Math.max(before.index + 1, isLock ? nowMs : 0)
     const preview = this.#options.stateMachine.preview(id, index, entry)
