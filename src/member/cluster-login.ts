@@ -41,6 +41,7 @@ export class ClusterLogin {
   readonly runner: LoginRunner
   readonly pendingRevocations: PendingRevocations
   readonly #options: ClusterLoginOptions
+  #usesUncommittedPair = false
 
   constructor(options: ClusterLoginOptions) {
     this.#options = options
@@ -53,7 +54,12 @@ export class ClusterLogin {
 
   /** Called after each step of the planner. Wakes Raft if the planner waits for a leader. */
   decided(): void {
-    const { planner, sender } = this.runner
+    const { effectRunner, planner, sender } = this.runner
+    const wasUsing = this.#usesUncommittedPair
+    this.#usesUncommittedPair = planner.uncommittedPair !== null
+    // If the log has another pair instead, this member's may have replaced that one at the server.
+    // That has to be known before a waiting caller has the log's pair refreshed.
+    if (wasUsing && !this.#usesUncommittedPair) void effectRunner.offerFoundPairs()
     if (!planner.needsLeader) return
     this.#options.replicatedLog.parts.runner.input({ type: "demand" })
     // Start a refresh worker now, because that takes about as long as electing a leader.

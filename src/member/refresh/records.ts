@@ -11,9 +11,11 @@
 import { isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { CauseCode } from "../../core/oauth/types.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
+import { attemptEndTimes } from "../../core/refresh/state/refresh-limit.ts"
 import {
   NO_LOCK,
   type AttemptKey,
+  type ClusterState,
   isOlder,
   type Lineage,
   type ResultEntry,
@@ -21,7 +23,13 @@ import {
 } from "../../core/refresh/types.ts"
 import type { RecordedAnswer, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint, SendExchange } from "../../core/ports/token-endpoint.ts"
-import { isOtherAccount, attemptKey, newestFirst, type ResultBuilder } from "./result.ts"
+import {
+  isOtherAccount,
+  attemptKey,
+  grantedAtMs,
+  newestFirst,
+  type ResultBuilder,
+} from "./result.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { CurrentEndpoint } from "../types.ts"
 
@@ -36,8 +44,7 @@ const REVOCATION_TIMEOUT_MS = 30_000
 
 /**
  * Returns a function that deletes the responses that the log no longer needs. The function returns
- * true if the journal has a response to a request with the current pair's refresh token. The log
- * may not have the pair in that response yet.
+ * true if the journal has a response whose pair may follow the current one.
  */
 export function journalCleanup(options: JournalCleanupOptions): () => boolean {
   const { worker, stateMachine } = options
@@ -53,6 +60,7 @@ export function journalCleanup(options: JournalCleanupOptions): () => boolean {
       const isOfHead = key.parent === pair?.lineage && key.generation >= generation - 1
       const isHistory = isOlder(key, { epoch, generation }) && !isOfHead
       if (!isHistory) hasAnswer ||= isOfHead
+      else if (hasReplaced(kept, stateMachine.state)) hasAnswer = true
       else if (pair !== null && isBesides(key, pair) && worker.latest(key) > 1) continue
       // After a new login nothing is revoked, because some servers would also revoke the new login
       // of the same account.
@@ -98,6 +106,22 @@ async function revokeUnused(
  */
 function isBesides({ epoch, generation, parent }: AttemptKey, pair: TokenPair): boolean {
   return parent === pair.parent && epoch === pair.epoch && generation === pair.generation - 1
+}
+
+/** The `Date` header has whole seconds, and members derive the server's time from it. */
+const DATE_ERROR_MS = 2_000
+
+/**
+ * True if this member sent the token without the lock after another member had received the current
+ * pair for it, and the server keeps only the newest pair valid. The log's entry was signed after
+ * that pair was issued, so a response with a later date is certainly newer.
+ */
+function hasReplaced(answer: RecordedAnswer, { auditLog, pair, provider }: ClusterState): boolean {
+  const policy = provider?.settings.replayPolicy
+  if (policy?.type !== "grace" || policy.answers !== "new" || pair === null) return false
+  if (answer.key.lock !== NO_LOCK || !isBesides(answer.key, pair)) return false
+  const signedAtMs = attemptEndTimes(auditLog).at(-1) ?? Infinity
+  return grantedAtMs(answer.exchange) > signedAtMs + DATE_ERROR_MS
 }
 
 // `JournalReader` only reads the journal. It finds pairs that an earlier run, or an attempt without
@@ -199,15 +223,21 @@ export class JournalReader {
     keptAnswers: readonly RecordedAnswer[],
     endpoint: TokenEndpoint,
   ): Promise<ResultEntry | null> {
+    const { state } = this.#options.stateMachine
     const results: ResultEntry[] = []
-    for (const { key, exchange } of keptAnswers.filter((answer) => isBesides(answer.key, pair))) {
+    const besides = keptAnswers.filter((answer) => isBesides(answer.key, pair))
+    for (const { key, exchange } of besides) {
       const outcome = await endpoint.interpret(exchange)
       if (outcome.type !== "granted" || isOtherAccount(pair, outcome.tokens)) continue
       const timed = { exchange, startedAt: null }
       results.push(this.#resultBuilder.result(pair, timed, outcome.tokens, key, true))
     }
     const [newest] = results
-    const isKnown = results.some((result) => result.pair.lineage === pair.lineage)
-    return newest !== undefined && isKnown && newest.pair.lineage !== pair.lineage ? newest : null
+    const isOlderPair =
+      results.some((result) => result.pair.lineage === pair.lineage) ||
+      (pair === state.pair && besides.some((answer) => hasReplaced(answer, state)))
+    return newest !== undefined && isOlderPair && newest.pair.lineage !== pair.lineage
+      ? newest
+      : null
   }
 }

@@ -406,7 +406,7 @@ export function newestFirst(a: RecordedAnswer, b: RecordedAnswer): number {
 }
 
 /** The server's date, in whole seconds. A response that can't hold tokens counts as the oldest. */
-function grantedAtMs({ response }: Exchange): number {
+export function grantedAtMs({ response }: Exchange): number {
   if (response?.status !== 200) return -1
   return parseHttpDate(firstHeaderValue(response.headers, "date") ?? "") ?? 0
 }

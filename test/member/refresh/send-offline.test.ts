@@ -3,6 +3,7 @@
 
 import { describe, expect, test } from "vitest"
 
+import { refreshTokenOf } from "../../../cluster/simulate/world/server.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
 const MINUTE_MS = 60_000
@@ -204,6 +205,33 @@ test.each([
   await cluster.runFor(0)
 
   expect(cluster.heads()[0]).toBe("1.2")
+})
+
+test.each([
+  ["without the lock", [1, 0]],
+  ["under the lock", [0, 1]],
+])("of two pairs from one token, the later one wins if it was fetched %s", async (_, order) => {
+  const policy = { type: "grace", windowSeconds: 30, answers: "new" } as const
+  const cluster = await Cluster.loggedIn({ policy, fallback: "eager" })
+  const { network, server } = cluster.world
+  isolate(cluster)
+  for (const at of order) {
+    cluster.demand(at, true)
+    await cluster.runFor(10_000)
+  }
+  expect(server.counts).toMatchObject({ refreshes: 2, sentTwice: 1 })
+
+  network.heal()
+  const unsubscribe = cluster.at(0).subscribe((event) => {
+    if (event.type !== "token") return
+    // A caller rejects the first token that the member gets from the log.
+    unsubscribe()
+    queueMicrotask(() => cluster.demand(0, true))
+  })
+  await cluster.runFor(2 * MINUTE_MS)
+
+  const tokens = cluster.running.map((one) => refreshTokenOf(one.token()?.accessToken ?? ""))
+  expect(new Set(tokens)).toEqual(new Set([server.currentOf(1)]))
 })
 
 describe("a rejected refresh token", () => {
