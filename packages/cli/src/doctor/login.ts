@@ -122,7 +122,8 @@ export function membersCheck(status: ClusterStatus): Check {
 }
 
 export function storageCheck(status: ClusterStatus): readonly Check[] {
-  if (status.storageWitness === undefined) return []
+  const isUsedHere = status.members.some(({ capability, self }) => self && capability === "full")
+  if (status.storageWitness === undefined || !isUsedHere) return []
   const waiting = afterWaiting(status)
   if (advise(waiting).storageProblem !== null) {
     const [step = null] = nextSteps(waiting)

@@ -7,6 +7,7 @@ import {
   afterWaiting,
   type Circumstances,
   describePrecaution,
+  describeStorageProblem,
   type Precaution,
   type Step,
 } from "#admin/advice"
@@ -23,18 +24,12 @@ const EARLY: ReadonlySet<Step["type"]> = new Set(["meet", "open", "standby-login
  * @param isEarly leaves out the steps for devices that are lost.
  */
 export function nextSteps(status: ClusterStatus, isEarly = false): readonly string[] {
-  const { steps } = advise(status)
-  // Without a quorum, a login works only after the first step.
-  const logIn = status.quorum ? undefined : steps.slice(1).find(({ type }) => type === "log-in")
-  const isLoggedOut = status.stage === "relogin" && logIn !== undefined
-  const [first, ...later] = steps
-    .filter(
-      (step, at) =>
-        (at === 0 || !isEarly || EARLY.has(step.type)) && !(isLoggedOut && step === logIn),
-    )
-    .map((step) => stepText(step, status))
+  const [first, ...later] = advise(status).steps
   if (first === undefined) return []
-  return [isLoggedOut ? `${first}; then ${stepText(logIn, status)}` : first, ...later]
+  const afterwards = later.find((step) => step.type === "log-in" && step.needsQuorum)
+  const others = later.filter((step) => step !== afterwards && (!isEarly || EARLY.has(step.type)))
+  const then = afterwards === undefined ? "" : `; then ${stepText(afterwards, status)}`
+  return [stepText(first, status) + then, ...others.map((step) => stepText(step, status))]
 }
 
 function stepText(step: Step, status: ClusterStatus): string {
@@ -42,9 +37,9 @@ function stepText(step: Step, status: ClusterStatus): string {
   const names = devices.map((name) => quote(name)).join(" or ")
   switch (step.type) {
     case "fix-storage":
-      return step.problem === "not_configured" ? GIVE_URL : usualAction(status)
+      return step.problem === "not_configured" ? GIVE_URL : describeStorageProblem(step.problem)[1]
     case "usual-action":
-      return usualAction(status)
+      return describeStage({ ...afterWaiting(status), standby: undefined }).action ?? ""
     case "open":
     case "open-holder":
       return names === ""
@@ -98,10 +93,6 @@ function stepText(step: Step, status: ClusterStatus): string {
 }
 
 const GIVE_URL = "give it the same URL as the other device: quorate witness URL"
-
-function usualAction(status: ClusterStatus): string {
-  return describeStage({ ...afterWaiting(status), standby: undefined }).action ?? ""
-}
 
 /** Something to do in advance, in the words of the CLI. */
 export interface PrecautionText {

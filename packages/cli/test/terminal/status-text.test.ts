@@ -304,7 +304,7 @@ test("`status` begins with the storage's problem, even while it looks for the ot
     "The storage witness can't be used",
     "",
     "  because      this device can't use the storage witness: the storage doesn't respond",
-    "  what to do   Check the network and the URL.",
+    "  what to do   check the network and the URL",
     '  or           start quorate on "desk": quorate up',
   ])
 })

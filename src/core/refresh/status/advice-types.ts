@@ -80,7 +80,6 @@ export type Step =
       readonly type:
         | "open-holder" // it may have the only valid refresh token
         | "open" // it would restore the quorum, or bring a restored profile up to date
-        | "log-in" // on one of `devices`, or here if there are none
         | "recover-lost" // only if `devices` are permanently lost
         | "recover-lost-with-storage" // only if the storage is lost, too
         | "recover-elsewhere" // on `devices`, if waiting doesn't help
@@ -89,6 +88,8 @@ export type Step =
         | "remove-stolen"
       readonly devices: readonly string[]
     }
+  /** On one of `devices`, or here if there are none. It may need an earlier step first. */
+  | { readonly type: "log-in"; readonly devices: readonly string[]; readonly needsQuorum: boolean }
   | { readonly type: "fix-storage"; readonly problem: string }
   /** Only if no device has used the login since. */
   | { readonly type: "take-over-unused"; readonly sinceMs: number }

@@ -121,17 +121,17 @@ function stepsFor(
 }
 
 function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Step[] {
-  const logIn: Step = { type: "log-in", devices: devicesThatCanLogIn(status.members) }
+  // A login needs a quorum, like a refresh.
+  const needsQuorum = status.quorum === false && NEEDS_LOGIN.has(reason)
+  const logIn: Step = { type: "log-in", devices: devicesThatCanLogIn(status.members), needsQuorum }
   const holders = absentHolders(status)
   const openHolder: readonly Step[] =
     holders.length === 0 ? [] : [{ type: "open-holder", devices: holders }]
-  // A login needs a quorum, like a refresh.
-  if (NEEDS_LOGIN.has(reason))
-    return status.quorum === false ? stepsWithoutQuorum(status).toSpliced(1, 0, logIn) : [logIn]
+  if (needsQuorum) return stepsWithoutQuorum(status).toSpliced(1, 0, logIn)
   if (reason === "no_quorum") return stepsWithoutQuorum(status)
   if (reason === "restored") return stepsAfterRestore(status)
   if (reason === "removed") return [{ type: "join-again" }]
-  if (reason === "login_awaited") return [logIn]
+  if (NEEDS_LOGIN.has(reason) || reason === "login_awaited") return [logIn]
   if (reason === "stuck" || reason === "spent_elsewhere") return [...openHolder, logIn]
   if (reason === "in_doubt" || reason === "holder_away")
     return [...openHolder, logIn, { type: "take-over" }]
