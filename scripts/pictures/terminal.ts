@@ -111,7 +111,7 @@ export async function secondMachine(): Promise<{ readonly wide: string; readonly
     const ticket = /^QUORATE\S+/m.exec(invited)?.[0] ?? ""
     const joined = await said(desk, "up --key file --name desk", [
       ["hidden)", ticket],
-      ["Enter to skip", ""],
+      ["quorate.git", ""],
       ["standby login now?", "n"],
     ])
     // The QR code is taller than all the rest.

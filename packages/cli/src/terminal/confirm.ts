@@ -47,7 +47,7 @@ export async function confirmed(
     )
   }
   const choice = isUsual ? "[Y/n]" : "[y/N]"
-  const text = `${replaceControlCharacters(question)} ${choice} `
+  const text = `${replaceControlCharacters(question)} ${choice}`
   const answer = (await asked(text, signal, terminal))?.trim()
   return (isUsual && answer === "") || /^y(?:es)?$/i.test(answer ?? "no")
 }
@@ -112,7 +112,7 @@ export async function answered(
   signal: AbortSignal,
   terminal: Terminal = process,
 ): Promise<string> {
-  return (await asked(`${question} `, signal, terminal))?.trim() ?? ""
+  return (await asked(question, signal, terminal))?.trim() ?? ""
 }
 
 /**
@@ -127,11 +127,7 @@ export async function askSecret(
   signal: AbortSignal,
   terminal: Terminal = process,
 ): Promise<string> {
-  const text = wrapTerminalText(
-    `${question} (what you paste stays hidden):`,
-    terminal.stderr.columns || COLUMNS,
-  )
-  return (await asked(`${text} `, signal, terminal, true)) ?? ""
+  return (await asked(`${question} (what you paste stays hidden):`, signal, terminal, true)) ?? ""
 }
 
 /**
@@ -150,6 +146,7 @@ async function asked(
     throw cliUsageError(
       `a question needs an interactive terminal: ${question.split("\n")[0] ?? ""}`,
     )
+  const prompt = `${wrapTerminalText(question, stderr.columns || COLUMNS)} `
   const lines = createInterface(
     // `terminal` turns off the terminal's line editing: macOS would cut a line after 1,024
     // characters, and a ticket with many addresses is longer.
@@ -160,9 +157,9 @@ async function asked(
   // `readline` receives Ctrl-C itself and would treat it as an empty response.
   lines.on("SIGINT", () => void process.emit("SIGINT", "SIGINT"))
   const ended = new Promise<null>((resolve) => lines.once("close", () => resolve(null)))
-  if (isSecret) stderr.write(question)
+  if (isSecret) stderr.write(prompt)
   try {
-    const answer = await Promise.race([lines.question(question, { signal }), ended])
+    const answer = await Promise.race([lines.question(prompt, { signal }), ended])
     if (isSecret || answer === null) stderr.write("\n")
     return answer
   } catch (error) {
