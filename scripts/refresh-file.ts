@@ -8,6 +8,7 @@ import { join } from "node:path"
 
 import { ROOT } from "../cluster/programs.ts"
 import { builtWebModules } from "./refresh-once-web.ts"
+import { senderProgram } from "./sender-program.ts"
 import { builtModules } from "./token-file.ts"
 import { makeTypes } from "./types.ts"
 
@@ -21,6 +22,8 @@ for (const [name, module] of Object.entries(PACKAGES)) {
   const files = {
     ...(await builtModules(module)),
     ...web,
+    // Nothing loads this. It is the readable form of `programText`, for reviewers.
+    "sender.txt": await senderProgram({ minify: false }),
     "index.d.ts": types,
     "index.d.cts": types,
   }
