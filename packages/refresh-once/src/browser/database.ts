@@ -1,4 +1,4 @@
-/** The records of an origin, in IndexedDB. */
+/** The records of an origin, in IndexedDB, and their Web Locks. */
 
 const DATABASE = "refresh-once"
 const RECORDS = "records"
@@ -19,6 +19,20 @@ export async function readRecord(key: string): Promise<string | null> {
 export async function writeRecord(key: string, value: string): Promise<void> {
   await transact("readwrite", (records) =>
     records.put({ value, writtenAt: Date.now() } satisfies Row, key),
+  )
+}
+
+/**
+ * Does the work under the record's lock, if the record still has the value `seen`. A lock is never
+ * stolen, because its holder may have sent the token.
+ */
+export function ifUnchanged<T>(
+  key: string,
+  seen: string | null,
+  work: () => Promise<T>,
+): Promise<T | null> {
+  return navigator.locks.request(`refresh-once ${key}`, async () =>
+    (await readRecord(key)) === seen ? work() : null,
   )
 }
 

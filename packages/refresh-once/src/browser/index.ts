@@ -1,22 +1,15 @@
 /** `refreshOnce` for browsers: all tabs of an origin share each refresh. */
 
 import { exchange } from "../shared/exchange.ts"
-import type { Outcome, Refresh } from "../shared/types.ts"
+import type { Outcome, Refresh, Send } from "../shared/types.ts"
 import { wrapFetch } from "../shared/wrap-fetch.ts"
 import { type Arguments, parseArguments, warnOnce } from "../web-entry.ts"
+import { type Job, type JobResult, runJob, unlockedOutcomeFields } from "./job.ts"
 import { keepWorkersAlive } from "./keep-alive.ts"
-import {
-  isOutdated,
-  logInInBrowser,
-  logOutInBrowser,
-  refreshInBrowser,
-  unlockedOutcomeFields,
-} from "./storage.ts"
+import { isOutdated, logInInBrowser, logOutInBrowser, refreshInBrowser } from "./storage.ts"
 import { runInWorker } from "./workers.ts"
 
 export { allSettled as refreshesSettled } from "../store/in-flight.ts"
-
-const ENDS_WITH_TAB = "a reload during a refresh can lose the login in this browser: set `worker`"
 
 export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
   const { fetch, hasOwnFetch, options } = parseArguments(args)
@@ -27,16 +20,22 @@ export function refreshOnce(...args: Arguments): typeof globalThis.fetch {
 
   async function run(refresh: Refresh, init?: RequestInit): Promise<Outcome> {
     // Only secure contexts have Web Locks.
-    const fromWorker =
-      script !== false && globalThis.navigator?.locks && (await runInWorker(refresh, script))
-    if (fromWorker)
-      return fromWorker.crashSafe ? fromWorker : { reason: ENDS_WITH_TAB, ...fromWorker }
+    const hasLocks = globalThis.navigator?.locks
+    const fromServiceWorker = script && hasLocks && (await runInWorker(refresh, script))
+    if (fromServiceWorker) return fromServiceWorker
+    const reason = worker ? "no worker could be started" : "the page sends the refresh"
+    const send: Send = (attempt) => exchange(attempt, fetch, { init })
+    const runAnywhere = async (job: Job): Promise<JobResult> =>
+      (script === "" && hasLocks && (await runInWorker(job))) || {
+        reason,
+        ...(await runJob(job, fetch, { init })),
+      }
     try {
-      const reason = worker ? "no worker could be started" : "the page sends the refresh"
-      return { reason, ...(await refreshInBrowser(refresh, fetch, { init })) }
+      const outcome = await refreshInBrowser(refresh, runAnywhere, send)
+      return { ...(script === "" ? { crashSafe: outcome.shared } : { reason }), ...outcome }
     } catch (error) {
       // Nothing was sent. Without storage or locks, this is as good as the plain `fetch`.
-      const response = await exchange(refresh, fetch, { init })
+      const response = await send(refresh)
       return {
         response,
         shared: false,

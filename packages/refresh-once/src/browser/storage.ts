@@ -1,12 +1,12 @@
-/** Runs the algorithm on Web Locks and IndexedDB, in a page or in a worker. */
+/** Runs the algorithm on Web Locks and IndexedDB, in a page or in the service worker. */
 
 import { webCipher } from "../encrypted/cipher.ts"
-import { encryptedStorage, type Records } from "../encrypted/records.ts"
+import { type ReadRecord, readEncrypted, storedText } from "../encrypted/records.ts"
 import { logIn, logOut, refreshOrReuseResponse } from "../shared/algorithm.ts"
-import { exchange, type SendOptions } from "../shared/exchange.ts"
 import { trustedNow } from "../shared/trusted-now.ts"
-import type { Fetch, KeptResponse, Logout, Outcome, Refresh } from "../shared/types.ts"
-import { deleteExpired, readRecord, writeRecord } from "./database.ts"
+import type { Logout, Outcome, Refresh, Send, Storage } from "../shared/types.ts"
+import { deleteExpired, ifUnchanged, readRecord, writeRecord } from "./database.ts"
+import type { BrowserResponse, Job, JobResult } from "./job.ts"
 
 /** How long a response is handed out. After that, it only leads to the newest refresh token. */
 const WINDOW_MS = 60_000
@@ -16,56 +16,53 @@ const WINDOW_MS = 60_000
  */
 const LOGOUT = "logout"
 
-interface BrowserResponse extends KeptResponse {
-  /** The value of {@link LOGOUT} before the request was sent. */
-  readonly logout?: string | null
-}
-
-/** A lock is never stolen, because its holder may have sent the token. */
-function browserRecords(onWriteError?: (error: unknown) => void): Records {
-  return {
-    read: readRecord,
-    lock: (key, seen) =>
-      new Promise((resolve, reject) => {
-        const hold = async (): Promise<void> => {
-          if ((await readRecord(key)) !== seen) return resolve(null)
-          await new Promise<void>((release) =>
-            resolve((value) =>
-              writeRecord(key, value).then(release, (error: unknown) =>
-                release(onWriteError?.(error)),
-              ),
-            ),
-          )
-        }
-        navigator.locks.request(`refresh-once ${key}`, hold).catch(reject)
-      }),
-  }
+/** With these claims, a logout or a login changes a record. */
+const storage: Storage<ReadRecord> = {
+  digest: (text) => webCipher.digest(text),
+  read: (token) => readEncrypted(token, webCipher, readRecord),
+  claim: (_, { cipher, revoked, value }) =>
+    new Promise((resolve, reject) => {
+      const hold = (): Promise<void> =>
+        new Promise((release) =>
+          resolve({
+            async finish(record = {}) {
+              const stored = await cipher.encrypt(storedText(record, revoked))
+              await writeRecord(cipher.key, stored).then(release, release)
+            },
+          }),
+        )
+      ifUnchanged(cipher.key, value, hold).then(() => resolve(null), reject)
+    }),
 }
 
 const isCurrent = (response: BrowserResponse, logout: string | null): boolean =>
   response.logout === logout && Date.now() - response.at < WINDOW_MS
 
-/** @throws if the browser denies its storage or its locks. */
+/**
+ * @param run runs a job, which takes the lock itself. So a frozen tab holds none.
+ * @param send sends a request that can't be protected.
+ * @throws if the browser denies its storage or its locks.
+ */
 export async function refreshInBrowser(
   refresh: Refresh,
-  fetch: Fetch,
-  options?: SendOptions,
+  run: (job: Job) => Promise<JobResult>,
+  send: Send,
 ): Promise<Outcome> {
   const logout = await readRecord(LOGOUT)
-  let unstored: Partial<Outcome> = {}
-  const records = browserRecords((error) => (unstored = unlockedOutcomeFields(error)))
-  const outcome = await refreshOrReuseResponse(
-    refresh,
-    { ...encryptedStorage(records, webCipher), accepts: (kept) => isCurrent(kept, logout) },
-    async (attempt) => ({ ...(await exchange(attempt, fetch, options)), logout }),
-  )
+  let protection: Partial<Outcome> = {}
+  const claim: Storage<ReadRecord>["claim"] = async (_, { revoked = false, value }) => ({
+    async send(attempt) {
+      const { response, ...how } = await run({ ...attempt, logout, revoked, seen: value })
+      if (response) protection = how
+      return response
+    },
+    async finish() {},
+  })
+  const accepts = (kept: BrowserResponse): boolean => isCurrent(kept, logout)
+  const outcome = await refreshOrReuseResponse(refresh, { ...storage, accepts, claim }, send)
   const now = outcome.shared ? null : trustedNow(outcome.response)
   if (now !== null) await deleteExpired(now).catch(() => {})
-  return { ...outcome, ...unstored }
-}
-
-export function unlockedOutcomeFields(error: unknown): Pick<Outcome, "locked" | "reason"> {
-  return { locked: false, reason: `IndexedDB or Web Locks failed: ${String(error)}` }
+  return { ...outcome, ...protection }
 }
 
 /** True if there was a logout during the refresh, or if the tab was frozen after it. */
@@ -79,9 +76,9 @@ export async function isOutdated({ locked, response }: Outcome): Promise<boolean
 
 export async function logOutInBrowser(logout: Logout): Promise<void> {
   await writeRecord(LOGOUT, crypto.randomUUID())
-  await logOut(logout, encryptedStorage(browserRecords(), webCipher))
+  await logOut(logout, storage)
 }
 
 export function logInInBrowser(token: string): Promise<void> {
-  return logIn(token, encryptedStorage(browserRecords(), webCipher))
+  return logIn(token, storage)
 }

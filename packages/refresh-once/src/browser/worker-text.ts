@@ -1,2 +1,2 @@
-/** The bundled program of `worker.ts`. The build replaces this module. */
+/** The bundled program of `shared-worker.ts`. The build replaces this module. */
 export const WORKER_TEXT: string = ""

@@ -1,31 +1,23 @@
-/** The program of the shared worker and of the service worker. `workers.ts` has the protocol. */
+/**
+ * The program of the service worker. It may serve a page of another version, so it gets the whole
+ * refresh, whose form doesn't change.
+ */
 
-import type { Refresh } from "../shared/types.ts"
+import { exchange } from "../shared/exchange.ts"
+import type { Outcome, Refresh } from "../shared/types.ts"
+import { runJob } from "./job.ts"
+import { serve } from "./serve.ts"
 import { refreshInBrowser } from "./storage.ts"
 
-/** The parts of both kinds of global scope that are used here. */
 declare const self: {
-  onconnect: (event: MessageEvent) => void
   onmessage: (event: MessageEvent & { waitUntil(work: Promise<unknown>): void }) => void
-  close(): void
 }
 
-async function serve({ ports: [port] }: MessageEvent): Promise<void> {
-  if (port === undefined) return
-  const lock = `refresh-once ${crypto.randomUUID()}`
-  await navigator.locks.request(lock, async () => {
-    const refresh = await new Promise<Refresh | null>((resolve) => {
-      port.onmessage = ({ data }: MessageEvent<Refresh | null>) => resolve(data)
-      port.postMessage(lock)
-    })
-    if (refresh !== null) port.postMessage(await refreshInBrowser(refresh, fetch))
-  })
-}
+const refresh = (task: Refresh): Promise<Outcome> =>
+  refreshInBrowser(
+    task,
+    (job) => runJob(job, fetch),
+    (attempt) => exchange(attempt, fetch),
+  )
 
-// Each refresh has a shared worker of its own. Other tabs connect only to keep it alive.
-let work: Promise<void> | undefined
-self.onconnect = ({ ports: [port] }) => {
-  if (port !== undefined)
-    port.onmessage = (event) => void (work ??= serve(event).finally(() => self.close()))
-}
-self.onmessage = (event) => event.waitUntil(serve(event))
+self.onmessage = (event) => event.waitUntil(serve(event, refresh))

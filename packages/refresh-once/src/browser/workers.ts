@@ -1,12 +1,13 @@
 /**
  * Runs a refresh in a worker, so that its response is stored even if the tab is reloaded or closed.
  *
- * The page passes a port to the worker (`worker.ts`). The worker replies with the name of a lock
+ * The page passes a port to the worker (`serve.ts`). The worker replies with the name of a lock
  * that it holds while it lives. Only then does the page send the refresh, so that it is never run
  * by both a slow worker and the page.
  */
 
 import type { Outcome, Refresh } from "../shared/types.ts"
+import type { Job, JobResult } from "./job.ts"
 import { announce, type RunningWorker } from "./keep-alive.ts"
 import { WORKER_TEXT } from "./worker-text.ts"
 
@@ -17,16 +18,21 @@ const LAST_MESSAGE_MS = 1_000
 /** Firefox ends a service worker a minute after its last event, even during a request. */
 const KEEP_ALIVE_MS = 10_000
 
+const ENDS_WITH_TAB = "a reload during a refresh can lose the login in this browser: set `worker`"
+
 let blobUrl: string | undefined
 
 /**
  * Resolves with null if the worker can't be started, or has failed.
  *
- * @param script the URL of the service worker's file. If it is empty, a shared worker is used.
+ * @param script the URL of the service worker's file.
  */
-export function runInWorker(refresh: Refresh, script: string): Promise<Outcome | null> {
+export function runInWorker(refresh: Refresh, script: string): Promise<Outcome | null>
+/** Runs a job in a shared worker. */
+export function runInWorker(job: Job): Promise<JobResult | null>
+export function runInWorker(refresh: Refresh, script = ""): Promise<JobResult | null> {
   let keepAlive: ReturnType<typeof setInterval> | undefined
-  return new Promise<Outcome | null>((resolve) => {
+  return new Promise<JobResult | null>((resolve) => {
     const { port1, port2 } = new MessageChannel()
     let outlivesTab = script !== ""
     let service: ServiceWorker | null = null
@@ -39,9 +45,13 @@ export function runInWorker(refresh: Refresh, script: string): Promise<Outcome |
     const timer = setTimeout(giveUp, START_TIMEOUT_MS)
     port1.onmessage = ({ data: lock }: MessageEvent<string>) => {
       clearTimeout(timer)
-      port1.onmessage = ({ data: reply }: MessageEvent<Outcome>) => {
+      port1.onmessage = ({ data: reply }: MessageEvent<JobResult>) => {
         port1.close()
-        resolve({ ...reply, crashSafe: outlivesTab && reply.locked })
+        resolve(
+          outlivesTab && reply.locked
+            ? { ...reply, crashSafe: true }
+            : { reason: ENDS_WITH_TAB, ...reply },
+        )
       }
       port1.postMessage(withReferrer(refresh))
       if (service) keepAlive = setInterval(() => service?.postMessage(null), KEEP_ALIVE_MS)

@@ -21,7 +21,7 @@ export type Unlock = (
   merge: (found: string) => Promise<string | null>,
 ) => Promise<void>
 
-interface ReadRecord extends TokenRecord {
+export interface ReadRecord extends TokenRecord {
   readonly cipher: TokenCipher
   readonly value: string | null
 }
@@ -32,28 +32,32 @@ export const CLAIM_PREFIX = "!"
 export function encryptedStorage(records: Records, ciphers: Cipher): Storage<ReadRecord> {
   return {
     digest: ciphers.digest,
-    async read(token) {
-      const cipher = await ciphers.forToken(token)
-      const value = await records.read(cipher.key)
-      return { ...(await decrypt(cipher, value)), cipher, value }
-    },
+    read: (token) => readEncrypted(token, ciphers, (key) => records.read(key)),
     async claim(_, { cipher, revoked, value }) {
       const unlock = await records.lock(cipher.key, value)
       if (unlock === null) return null
       const encrypt = async (record: TokenRecord): Promise<string> =>
-        cipher.encrypt(JSON.stringify(toStored(record)))
+        cipher.encrypt(storedText(record, revoked))
       return {
         async finish(record = {}) {
-          // The mark of a logout stays, because the records of older tokens still lead here.
-          const mark = revoked && record.revoked !== true && { revoked }
-          await unlock(await encrypt({ ...record, ...mark }), async (found) => {
+          await unlock(await encrypt(record), async (found) => {
             const result = merged(record, await decrypt(cipher, found))
-            return result && encrypt({ ...result, ...mark })
+            return result && encrypt(result)
           })
         },
       }
     },
   }
+}
+
+export async function readEncrypted(
+  token: string,
+  ciphers: Cipher,
+  read: Records["read"],
+): Promise<ReadRecord> {
+  const cipher = await ciphers.forToken(token)
+  const value = await read(cipher.key)
+  return { ...(await decrypt(cipher, value)), cipher, value }
 }
 
 /**
@@ -72,8 +76,11 @@ interface StoredRecord extends TokenRecord {
   readonly isUnrotated?: boolean
 }
 
-function toStored(record: TokenRecord): StoredRecord {
-  return record.revoked && !record.spent ? { ...record, spent: true, isUnrotated: true } : record
+/** @param mark of an earlier logout. It stays, because the records of older tokens still lead here. */
+export function storedText(record: TokenRecord, mark: TokenRecord["revoked"]): string {
+  const revoked = record.revoked === true || mark || record.revoked
+  const unrotated = !record.spent && { spent: true, isUnrotated: true }
+  return JSON.stringify(revoked ? { ...record, revoked, ...unrotated } : record)
 }
 
 /** A damaged value counts as no record. */

@@ -97,8 +97,8 @@ export async function refreshOrReuseResponse<R extends TokenRecord>(
 
     before = record
     const claim = await storage.claim(token, record)
-    if (claim === null) continue
-    const result = await sendClaimed({ ...refresh, kind }, token, claim, send)
+    const result = claim && (await sendClaimed({ ...refresh, kind }, token, claim, send))
+    if (!result) continue
     // A response that was cut off may still have the new refresh token. Go on with that, once.
     if (!result.error || !result.next || passed.size > 0)
       return { response: result, newest: result.next ?? token, shared: false, locked: true }
@@ -115,7 +115,7 @@ async function sendClaimed(
   token: string,
   claim: Claim,
   send: Send,
-): Promise<KeptResponse> {
+): Promise<KeptResponse | undefined> {
   const url = replaceToken(request.url, old, token)
   const body = request.body && replaceToken(request.body, old, token)
   let response: KeptResponse | undefined

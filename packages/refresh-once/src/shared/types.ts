@@ -84,8 +84,11 @@ export type Send = (attempt: Refresh) => Promise<KeptResponse>
 export interface Claim {
   /** Writes the record, if one is given, and releases the claim. Never rejects. */
   finish(record?: TokenRecord): Promise<void>
-  /** Sends in place of the caller, for a back end that stores the response as it arrives. */
-  readonly send?: Send
+  /**
+   * Sends in place of the caller, for a back end that stores the response as it arrives. If only
+   * this takes the lock, it sends nothing and returns undefined when the record has changed.
+   */
+  readonly send?: (attempt: Refresh) => Promise<KeptResponse | undefined>
 }
 
 /** @typeParam R a record with the back end's own fields, such as a version. */
