@@ -128,9 +128,11 @@ export async function runSequence(
   if (server.isRevoked(day.family)) return "revoked"
   const isRemoved = steps.includes("voter removes peer")
   const members = isRemoved ? [voter] : [voter, peer]
-  const isHeld = isRemoved
-    ? sharesWorkingToken(day, members)
-    : day.record.pairs.living() !== undefined
+  const isInJournal = day.record.pairs
+    .recordedWith(server.currentOf(day.family))
+    .some(({ request }) => members.includes(request.member))
+  // The voter has the whole log.
+  const isHeld = isInJournal || sharesWorkingToken(day, [voter])
   network.heal()
   await day.run(RECONNECT_MS)
   if (!isHeld) return "unreachable"
