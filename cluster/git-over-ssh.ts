@@ -8,7 +8,7 @@ import { once } from "node:events"
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { type AddressInfo, createServer, type Socket } from "node:net"
 import { userInfo } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import type { Readable, Writable } from "node:stream"
 import { setTimeout as pause } from "node:timers/promises"
 
@@ -105,6 +105,8 @@ function configureServer(hostKey: string, userKey: string): string {
     AuthorizedKeysFile: `${userKey}.pub`,
     AuthenticationMethods: "publickey",
     AcceptEnv: "GIT_PROTOCOL",
+    // The shell would otherwise run the startup files of the person who runs the test.
+    SetEnv: `HOME=${dirname(hostKey)}`,
     ForceCommand: 'git-shell -c "$SSH_ORIGINAL_COMMAND"',
     StrictModes: "no",
     UsePAM: "no",
