@@ -114,9 +114,7 @@ test("`doctor` lists the devices, and says which are away or still lack the newe
   })
   expect(membersCheck({ ...SETTLED, quorum: false })).toMatchObject({
     result: "warn",
-    hint: expect.stringMatching(
-      /^too few can be reached; start quorate on "desk": quorate up;.* quorate recover;/,
-    ),
+    hint: 'too few can be reached; start quorate on "desk": quorate up',
   })
 })
 

@@ -93,12 +93,7 @@ export function loginCheck(status: ClusterStatus): Check {
       ? check("ok", "login", text)
       : check("warn", "login", `${text}; ${lostScopeText(lostScope)}`, NO_TARGETS)
   const isFault = stage === "relogin" && !CAUSES_WITHOUT_LOGIN.includes(cause)
-  return check(
-    isFault ? "fault" : "warn",
-    "login",
-    text,
-    nextSteps(status, true).join("; or ") || null,
-  )
+  return check(isFault ? "fault" : "warn", "login", text, nextSteps(status)[0])
 }
 
 export function fallbackCheck(status: ClusterStatus): readonly Check[] {
@@ -110,7 +105,8 @@ export function membersCheck(status: ClusterStatus): Check {
   const { generation, members, quorum } = status
   const detail = members.map((member) => memberText(member, generation)).join(", ")
   if (!quorum) {
-    const hint = ["too few can be reached", ...nextSteps(afterWaiting(status))].join("; ")
+    const [step = "see `quorate status`"] = nextSteps(afterWaiting(status))
+    const hint = `too few can be reached; ${step}`
     return check("warn", "members", detail, hint)
   }
   const isLate = members.some(

@@ -11,7 +11,7 @@ import {
   describeStorageWarning,
   loginExpiresSoon,
 } from "#plugin/status"
-import { advise } from "#admin/advice"
+import { advise, advisesStandbyLogin } from "#admin/advice"
 import { describeStage } from "#api/describe"
 import type { ClusterStatus, MemberStatus, Stage } from "#api/types"
 import type { TextStyle } from "./output.ts"
@@ -144,7 +144,9 @@ function rowsOf(
     ["next attempt", nextAttemptAt === null ? null : timeFromNowText(nextAttemptAt, nowMs) + by],
     [isWaiting ? "or now" : "what to do", first],
     ...others.map((step) => ["or", step] as const),
-    ...(first === null ? [] : precautionLines(status).map((text) => ["afterwards", text] as const)),
+    ...(first === null || advisesStandbyLogin(advise(status)).now
+      ? []
+      : precautionLines(status).map((text) => ["afterwards", text] as const)),
     ["since", silent ? null : timeAgoText(since, nowMs)],
     ["token", tokenRowText(status, nowMs)],
     ["login", loginEndText(status, nowMs)],
