@@ -36,7 +36,7 @@ export async function leave(context: Context): Promise<void> {
 }
 
 interface Cluster {
-  readonly members: readonly Pick<MemberStatus, "knowsOnly" | "name">[]
+  readonly members: readonly (Partial<MemberStatus> & Pick<MemberStatus, "name">)[]
   readonly storageWitness?: string | undefined
 }
 
@@ -48,6 +48,14 @@ export function agreeToLeave(
 ): void {
   const text = meetingText(going, status)
   if (text !== null) agree(text)
+}
+
+/** This device can't always tell whether an absent one has heard of the others. */
+export function possibleMeetingText({ members, storageWitness }: Cluster): string | null {
+  const staying = members.filter(({ capability, self }) => capability === "full" && self !== true)
+  const away = staying.filter(({ connected }) => connected !== true)
+  if (storageWitness === undefined || staying.length < 2 || away.length === 0) return null
+  return `If ${quotedNames(away)} has never been on together with the other devices, it may get no tokens until it has met them. Have them on at the same time once, in the same network.`
 }
 
 /** Says which devices have to meet if this member leaves. Null if all know each other. */

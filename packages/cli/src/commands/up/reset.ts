@@ -21,7 +21,7 @@ import type { ClusterStatus } from "#api/types"
 import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { linesText } from "../../terminal/text.ts"
-import { meetingText } from "../repair/leave.ts"
+import { meetingText, possibleMeetingText } from "../repair/leave.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { REVOCATION_FAILED } from "../login/logout.ts"
 import { removeTokenFiles, TOKEN_FILE_NOTES_FOLDER } from "../../token-file.ts"
@@ -162,7 +162,7 @@ function consequencesText(status: ClusterStatus): string {
   if (others.length > 0) {
     const devices = others.filter(({ id }) => !isStorageWitness(id))
     const self = status.members.find((one) => one.self)
-    const meeting = meetingText(self?.id, status)
+    const meeting = meetingText(self?.id, status) ?? possibleMeetingText(status)
     return linesText([
       `This device leaves the login to ${quotedNames(devices)}, and forgets it here.`,
       meeting,
