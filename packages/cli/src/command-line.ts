@@ -140,7 +140,7 @@ export function buildCommandParser(
     .option("--store-file <file>", "file with the store's URL, instead of QUORATE_STORE")
     .option(
       "--json",
-      "print a JSON object as the last output on stdout; on failure it is {error: {code, message, hint}}",
+      "print a JSON object as the last output on stdout; on failure it is {error: {code, message, hint, cause?}}",
     )
     .helpOption("-h, --help", "show help")
     .helpCommand("help [command]", "Show help for a command.")

@@ -36,6 +36,13 @@ const CODE_OF_KIND: Readonly<Record<ErrorKind, number>> = {
   refused: 6,
 }
 
+/** The kind of the error that another `quorate` process has ended with. */
+export function kindOfExitCode(code: number | null): ErrorKind {
+  const kinds = Object.keys(CODE_OF_KIND) as readonly ErrorKind[]
+  // Any other code means that the process was interrupted.
+  return kinds.find((kind) => CODE_OF_KIND[kind] === code) ?? "retryable"
+}
+
 /** 128 plus the signal's number, as shells report it. */
 const CODE_OF_SIGNAL: Readonly<Record<EndingSignal, number>> = {
   SIGINT: 130,

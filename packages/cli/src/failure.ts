@@ -24,13 +24,15 @@ interface PrintedFailure {
   readonly code: string
   readonly message: string
   readonly hint: string | null
+  /** The error's `statusCause`, if it has one. */
+  readonly cause?: string
 }
 
 /** Returns what is printed of an error. */
 export function describeFailure(thrown: unknown): PrintedFailure {
   const error = asTooManyFilesError(thrown) ?? thrown
   if (isQuorateError(error)) {
-    const { code, message } = error
+    const { code, message, statusCause } = error
     // A command with a hint of its own doesn't look for a login.
     const isUsual = code === "NOT_INITIALIZED" && error.hint?.startsWith("call ") === true
     const near = isUsual ? findProfileSubfolder(currentFolder()) : null
@@ -42,6 +44,7 @@ export function describeFailure(thrown: unknown): PrintedFailure {
       code,
       message,
       hint: hint === undefined ? null : hintWithInstallPlace(rewriteHintForCli(hint)),
+      ...(statusCause !== undefined && { cause: statusCause }),
     }
   }
   if (error instanceof Interrupted) {

@@ -8,12 +8,13 @@ import { once } from "node:events"
 import { text } from "node:stream/consumers"
 
 import { type ErrorCode, QuorateError } from "#base/errors"
-import { isJsonObject, parseJson } from "#oauth/json"
+import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import { openLog } from "#internal/io/machine/log"
 import { ownCommand } from "#internal/io/machine/child-program"
 import { readCachedToken } from "#admin/cached-token"
 import type { TokenRequirement } from "#plugin/tokens"
 import type { Token } from "#api/types"
+import { kindOfExitCode } from "./exit.ts"
 import { LOW_MEMORY_V8_FLAGS } from "./low-memory.ts"
 
 /** Gets a token from `quorate token`. @throws QuorateError the error that the command printed. */
@@ -29,12 +30,10 @@ export async function tokenFromProcess(
   const child = spawn(program, args, { stdio: ["ignore", "pipe", log], windowsHide: true })
   const [printed] = await Promise.all([text(child.stdout), once(child, "close")])
   const said = parseJson(printed)
-  if (!isJsonObject(said)) throw errorWithHint("INTERNAL", "the process that gets the token failed")
+  if (!isJsonObject(said))
+    throw new QuorateError("INTERNAL", "internal", "the process that gets the token failed")
   const { error } = said
-  if (isJsonObject(error)) {
-    const hint = typeof error["hint"] === "string" ? error["hint"] : undefined
-    throw errorWithHint(error["code"] as ErrorCode, String(error["message"]), hint)
-  }
+  if (isJsonObject(error)) throw errorFromProcess(error, child.exitCode)
   const token: Omit<Token, "scope"> = {
     accessToken: String(said["access_token"]),
     tokenType: String(said["token_type"]),
@@ -69,6 +68,16 @@ export function spawnDetached(args: readonly string[], input: string): number | 
   return child.pid
 }
 
-function errorWithHint(code: ErrorCode, message: string, hint?: string): QuorateError {
-  return new QuorateError(code, code === "INTERNAL" ? "internal" : "retryable", message, { hint })
+/** The reverse of `describeFailure` and `exitCodeOf`. */
+function errorFromProcess(printed: JsonObject, exitCode: number | null): QuorateError {
+  const { cause, code, hint, message } = printed
+  return new QuorateError(
+    code as ErrorCode,
+    kindOfExitCode(exitCode),
+    typeof message === "string" ? message : "",
+    {
+      hint: typeof hint === "string" ? hint : undefined,
+      statusCause: typeof cause === "string" ? cause : undefined,
+    },
+  )
 }

@@ -180,7 +180,9 @@ async function hasWorkingLogin(
   if (short !== null) return short.isUsable
   const session = await openSession({ profile: folder.profile(known.profile) })
   try {
-    const mode = isClientRefused ? "force" : undefined
+    // An access token can outlive the secret of its client, but can't be refreshed then.
+    const hasClientExpired = (known.clientEndsAt ?? Infinity) <= Date.now()
+    const mode = isClientRefused || hasClientExpired ? "force" : undefined
     await session.getToken({ mode, rejected, signal, timeoutMs: GET_TOKEN_MS })
     return true
   } catch (error) {

@@ -197,6 +197,36 @@ test("a client that the server has forgotten is registered again", async () => {
   expect(someone.pages.count).toBe(2)
 })
 
+test.each([
+  ["has expired, and the server rejects it", -1, 2, 1],
+  ["has expired, but the server still accepts it", -1, 0, 0],
+  ["is valid", 3_600_000, 2, 0],
+])(
+  "a login is checked by a refresh only if its client's secret has expired: it %s",
+  async (_, leftMs, rejections, pages) => {
+    const remote = await remoteServer()
+    const { clients } = machine(remote.url)
+    await call(clients[0] as HttpClient)
+    const options = { url: remote.url, key: "file" } as const
+    const folder = loginFolderFor(options)
+    folder.writeRecord({ ...folder.record()!, clientEndsAt: Date.now() + leftMs })
+    remote.as.knobs.turnAway = {
+      status: 401,
+      error: "invalid_client",
+      remaining: rejections,
+      retryAfter: null,
+    }
+    const stop = new AbortController()
+    const openBrowser = vi.fn<() => void>(() => stop.abort())
+
+    await logIn(folder, { ...options, way: "browser", openBrowser }, () => {}, stop.signal).catch(
+      () => {},
+    )
+
+    expect(openBrowser).toHaveBeenCalledTimes(pages)
+  },
+)
+
 test("a login survives a token endpoint that rejects the client only once", async () => {
   const remote = await remoteServer()
   const { clients, someone } = machine(remote.url)

@@ -5,6 +5,7 @@ import { setImmediate as nextLoopPass } from "node:timers/promises"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
+import { QuorateError } from "../../../src/core/base/errors.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { IpcClient } from "../../../src/member/remote/ipc-client.ts"
 import type { CommandName } from "../../../src/core/ports/commands.ts"
@@ -48,6 +49,22 @@ test("an IPC client accepts a missing answer to leave-ticket, and reports it as 
   expect(await coordinator.run("leave-ticket", { lifetimeMs: 1_000 })).toBeNull()
   await expect(coordinator.run("revoke", {})).rejects.toMatchObject({ code: "INTERNAL" })
 })
+
+test.each(["removed", "no_quorum", "x".repeat(300), undefined])(
+  "an error of the primary process keeps its cause (%#)",
+  async (statusCause) => {
+    const { coordinator, member } = await guest()
+    const error = new QuorateError("NOT_A_MEMBER", "refused", "no", { hint: "ask", statusCause })
+    vi.spyOn(member, "run").mockRejectedValue(error)
+
+    const thrown = (await coordinator
+      .run("leave", {})
+      .catch((each: unknown) => each)) as QuorateError
+
+    expect(thrown).toMatchObject({ code: "NOT_A_MEMBER", kind: "refused", hint: "ask" })
+    expect(thrown.statusCause).toBe(statusCause)
+  },
+)
 
 async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await nextLoopPass()

@@ -147,11 +147,12 @@ export class Output {
 
   /** Prints the error that ended the command. */
   fail(error: unknown): void {
-    const { code, hint, message } = describeFailure(error)
+    const failure = describeFailure(error)
+    const { code, hint, message } = failure
     if (code === "INTERNAL" && process.env["QUORATE_DEBUG"] === "1") {
       this.#streams.stderr.write(`${stackFramesText(error)}\n`)
     }
-    if (this.json) this.#write(jsonLine({ error: { code, message, hint } }))
+    if (this.json) this.#write(jsonLine({ error: { ...failure } }))
     else this.note(hint === null ? message : `${message}\nhint: ${hint}`)
   }
 

@@ -168,6 +168,8 @@ export interface WireFailure {
   readonly kind: ErrorKind
   readonly message: string
   readonly hint: string | null
+  /** Absent if the error has none, or the primary process is of 0.7.0 or older. */
+  readonly statusCause?: string | undefined
 }
 
 /**
@@ -199,12 +201,19 @@ export function failureToSend(error: unknown): WireFailure {
   if (!isQuorateError(error)) {
     return { code: "INTERNAL", kind: "internal", message: "the primary process failed", hint: null }
   }
-  const { code, kind, message, hint } = error
-  return { code, kind, message: message.slice(0, MESSAGE_MAX), hint: hint ?? null }
+  const { code, kind, message, hint, statusCause } = error
+  const cause = statusCause === undefined ? {} : { statusCause: statusCause.slice(0, MESSAGE_MAX) }
+  return { code, kind, message: message.slice(0, MESSAGE_MAX), hint: hint ?? null, ...cause }
 }
 
-export function errorFromPrimary({ code, hint, kind, message }: WireFailure): QuorateError {
-  return new QuorateError(code, kind, message, { hint: hint ?? undefined })
+export function errorFromPrimary({
+  code,
+  hint,
+  kind,
+  message,
+  statusCause,
+}: WireFailure): QuorateError {
+  return new QuorateError(code, kind, message, { hint: hint ?? undefined, statusCause })
 }
 
 /** Says which program must be updated, or returns null if both use the same protocol. */
@@ -429,6 +438,7 @@ const failure = shape<WireFailure>({
     throw new FrameError("invalid", where)
   },
   kind: oneOf("usage", "login", "retryable", "store", "refused", "internal"),
+  statusCause: maybe(text),
   message: text,
   hint: orNull(text),
 })
