@@ -17,7 +17,10 @@ const KEPT_VARIABLES = [
   // The process that saves a server's response in the log (`committer.ts`) hosts the profile for a
   // moment, and must apply the same limit as any other host.
   "QUORATE_REFRESHES_PER_MINUTE",
-  // That process also updates the note by which a restored profile is detected.
+  // That process also updates the note by which a restored profile is detected. These four say
+  // where that is.
+  "HOME",
+  "USERPROFILE",
   "XDG_STATE_HOME",
   "LOCALAPPDATA",
   "DBUS_SESSION_BUS_ADDRESS",

@@ -25,7 +25,7 @@ import { programText } from "./program-text.ts"
  * The variables that an application also gets when it runs as the refresh worker. Electron finds
  * its own settings with them before it runs the application's code.
  */
-const PASSED_TO_APPLICATION = ["HOME", "XDG_CONFIG_HOME"] as const
+const PASSED_TO_APPLICATION = ["XDG_CONFIG_HOME"] as const
 /** With this argument an application that calls `runProgram` is the refresh worker. */
 export const AS_REFRESH_WORKER = "--quorate-program=courier"
 

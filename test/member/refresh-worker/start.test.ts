@@ -8,7 +8,7 @@ import { siblingProgramArgument } from "../../../src/io/machine/child-program.ts
 
 test("a refresh worker's environment has what certificates and the keychain need, and nothing that could be a secret or start a program", () => {
   const env = {
-    HOME: "/nowhere",
+    PATH: "/nowhere",
     API_TOKEN: "secret",
     LD_PRELOAD: "./x.so",
     NODE_OPTIONS: "--require ./spy.cjs --use-system-ca --inspect",
@@ -44,8 +44,10 @@ test("an application of the Mac App Store starts no process, which its sandbox w
   expect(siblingProgramArgument(import.meta.url, "start.test")).toBeNull()
 })
 
-test("a background process uses the state directory that the user has chosen", () => {
-  const env = { XDG_STATE_HOME: "/data/state", LOCALAPPDATA: "D:/state" }
-
+test.each([
+  { XDG_STATE_HOME: "/data/state", LOCALAPPDATA: "D:/state" },
+  { HOME: "/data/another home" },
+  { USERPROFILE: "D:/ada" },
+])("a background process uses the directories that the user has chosen: %j", (env) => {
   expect(childProcessEnvironment(env, [], false)).toMatchObject(env)
 })

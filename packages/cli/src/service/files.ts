@@ -5,8 +5,8 @@
  */
 
 import { createHash } from "node:crypto"
-import { homedir } from "node:os"
-import { join } from "node:path"
+import { homedir, userInfo } from "node:os"
+import { isAbsolute, join } from "node:path"
 
 import { LAUNCH_AGENT_PREFIX } from "../exit.ts"
 import { tryOrNull } from "#base/errors"
@@ -64,11 +64,23 @@ const VARIABLES = [
  * contains a password, because other users may be able to read the service's file.
  */
 export function serviceVariables(): readonly (readonly [name: string, value: string])[] {
-  return VARIABLES.flatMap((name) => {
+  const ofRequests = VARIABLES.flatMap((name) => {
     // A value from a file with Windows' line ends has a carriage return.
     const value = (process.env[name] ?? process.env[name.toLowerCase()] ?? "").trim()
     return value === "" || value.includes("@") ? [] : [[name, value] as const]
   })
+  return [...chosenDirectories(), ...ofRequests]
+}
+
+/**
+ * Returns the variables with which the user has moved quorate's state. A service manager and cron
+ * don't have them, so the member would use other restore notes and gateway records than commands.
+ */
+export function chosenDirectories(): readonly (readonly [name: string, value: string])[] {
+  if (process.platform === "win32") return []
+  const { HOME = "", XDG_STATE_HOME = "" } = process.env
+  const home = HOME === tryOrNull(() => userInfo().homedir) ? "" : HOME
+  return Object.entries({ HOME: home, XDG_STATE_HOME }).filter(([, path]) => isAbsolute(path))
 }
 
 /** Sets the variables that a Windows task got as arguments, each in the form `NAME=VALUE`. */

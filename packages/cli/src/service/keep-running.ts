@@ -12,6 +12,7 @@ import { connectToPrimary } from "#admin/primary"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import { endBackground, hasBackgroundProcess, startBackground } from "./background.ts"
+import { chosenDirectories } from "./files.ts"
 import { lastingCommand } from "./lasting-command.ts"
 import type { Context } from "../context.ts"
 import { canAsk, confirmed } from "../terminal/confirm.ts"
@@ -115,8 +116,9 @@ async function waitForPrimaryEnd(profile: string): Promise<void> {
 function cronLine(profile: string): string {
   const program = lastingCommand([]).map(shellWord).join(" ")
   const command = cliPrefixForProfile(profile).replace("quorate", () => program)
+  const variables = chosenDirectories().map(([name, path]) => `${name}=${shellWord(path)} `)
   // In a crontab `%` ends the command.
-  return `@reboot ${command} up`.replaceAll("%", String.raw`\%`)
+  return `@reboot ${variables.join("")}${command} up`.replaceAll("%", String.raw`\%`)
 }
 
 /** What the user reads at the end of a command. */

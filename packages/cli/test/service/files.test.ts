@@ -1,5 +1,6 @@
 import childProcess, { spawnSync } from "node:child_process"
 import { mkdirSync, writeFileSync } from "node:fs"
+import { userInfo } from "node:os"
 import { dirname, join } from "node:path"
 
 import { expect, test, vi } from "vitest"
@@ -8,6 +9,7 @@ import {
   parseServiceCommand,
   type Service,
   buildServiceDefinition,
+  chosenDirectories,
   setServiceVariables,
 } from "../../src/service/files.ts"
 import { isPosix, pretend } from "../../../../test/helpers/portable.ts"
@@ -82,6 +84,21 @@ test("the service inherits the variables that requests depend on, except those w
   expect(unit).not.toContain("secret")
   expect(service("darwin").text).toMatch(/<key>NO_PROXY<\/key>\s*<string>10\.0\.0\.1<\/string>/)
 })
+
+test.runIf(isPosix)(
+  "the service uses the home and state directories that the user has chosen",
+  () => {
+    vi.stubEnv("XDG_STATE_HOME", "/data/my state")
+    const unit = service("linux").text
+    expect(unit).toContain('Environment="HOME=/home/ada/"\n')
+    expect(unit).toContain('Environment="XDG_STATE_HOME=/data/my state"\n')
+    expect(service("darwin").text).toMatch(/<key>HOME<\/key>\s*<string>\/home\/ada\/</)
+
+    vi.stubEnv("HOME", userInfo().homedir)
+    vi.stubEnv("XDG_STATE_HOME", "relative")
+    expect(chosenDirectories()).toEqual([])
+  },
+)
 
 test("a launch agent has a string of its own for each argument", () => {
   const { install, path, text } = service("darwin")
