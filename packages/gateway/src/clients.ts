@@ -198,6 +198,13 @@ function refuseOtherCase(directory: string, name: string, path: string): void {
   )
 }
 
+/** Returns the clients that have a secret of their own, such as paired phones. Sorted by name. */
+export function listClientsWithSecret(directory: string): readonly string[] {
+  return listClientNames(directory)
+    .filter((name) => !isAdopted(name))
+    .toSorted()
+}
+
 export function listClientNames(directory: string): readonly string[] {
   try {
     return readdirSync(directory).filter((name) => NAME.test(name))

@@ -7,6 +7,7 @@
 import { fingerprint } from "../../io/crypto/member-key.ts"
 import { isLoopbackAddress } from "../../io/crypto/ticket.ts"
 import { systemClock } from "../../io/machine/clock.ts"
+import { noteOpenTicket } from "../../io/machine/open-tickets.ts"
 import { createPairingGuessLimiter } from "../../io/machine/pairing-guesses.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
@@ -68,6 +69,7 @@ export async function openInvitation(
     confirm: options.confirm ?? null,
     attempted,
   })
+  void invitation.ended.then(noteOpenTicket(directory.path, invitation.expiresAtMs))
   let spoken: ShortCodeInvitation | null = null
   try {
     if (options.code === true) {

@@ -102,12 +102,14 @@ test(
   async () => {
     const one = await lab()
     await one.loggedIn()
+    // `--pair` connects to the URL.
+    const { port } = new URL(one.server.issuer)
     const pair = (...words: readonly string[]) => one.run("gateway", "secret", ...words)
 
-    const { stdout } = await pair("phone", "--pair", "https://Desk.example:443/")
+    const { stdout } = await pair("phone", "--pair", `https://LocalHost:${port}/`)
 
     const secret = readFileSync(join(one.profile, "gateway/phone"), "utf8")
-    expect(JSON.parse(stdout)).toEqual({ gateway: "https://desk.example", secret })
+    expect(JSON.parse(stdout)).toEqual({ gateway: `https://localhost:${port}`, secret })
     for (const url of ["http://desk.example", "https://desk.example/quorate"])
       expect(await pair("phone", "--pair", url)).toMatchObject({ code: 2, stdout: "" })
     expect(await pair("--pair", "https://desk.example")).toMatchObject({ code: 2, stdout: "" })

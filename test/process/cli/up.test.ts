@@ -61,6 +61,8 @@ test.runIf(process.platform === "linux")(
     const again = await one.json("up", ticket, ...phone)
     const moved = await one.run("invite", "--listen", "127.0.0.3:0", "--expires", "10s")
     const members = await one.json("members")
+    await one.run("invite")
+    const whileOpen = await one.run("status")
 
     expect(first).toMatchObject({ code: 0, value: { stage: "ready", runs: "background" } })
     expect(objectOf(second.stdout)).toMatchObject({ devices: 2, runs: "background" })
@@ -71,7 +73,9 @@ test.runIf(process.platform === "linux")(
       { name: "phone", connected: true },
     ])
     expect(one.server.counters()).toMatchObject({ refreshes: 0 })
+    expect(whileOpen.stdout).toMatch(/A ticket is open until .*quorate\s.*down/s)
     expect(await one.json("down")).toMatchObject({ code: 0 })
+    expect((await one.json("status")).value).not.toHaveProperty("tickets")
     expect(await one.json("service", "status")).toMatchObject({ value: { running: false } })
     expect((await one.run("token")).code).toBe(0)
   },
@@ -91,6 +95,7 @@ test.runIf(process.platform === "linux")(
     expect((await one.json("down")).code).toBe(0)
 
     const line = /: @reboot (.+)$/m.exec(stdout)?.[1] ?? ""
+    expect(line).toMatch(/^HOME=/)
     execFileSync("/bin/sh", ["-c", line.replaceAll(String.raw`\%`, "%")], {
       env: { HOME: one.directory, PATH: "/usr/bin:/bin", SHELL: "/bin/sh" },
     })

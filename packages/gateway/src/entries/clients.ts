@@ -6,6 +6,7 @@ export {
   deriveReadOnlyKey,
   isSharedClient,
   listClientNames,
+  listClientsWithSecret,
   placeholderFor,
   readOrCreateClientSecret,
   revokeClient,

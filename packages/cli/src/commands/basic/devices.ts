@@ -1,9 +1,10 @@
 /**
  * `devices`, also called `members`: lists the devices that share the login, as this device sees
- * them.
+ * them, and the clients of this device's gateway.
  */
 
 import { fingerprint, publicKeyFromMemberId } from "#admin/members"
+import { cliPrefixForProfile, gatewayClientsFolder, listClientsWithSecret } from "#gateway/clients"
 import { memberJson } from "#plugin/json"
 import type { Context } from "../../context.ts"
 import { devicesText } from "../../terminal/status-text.ts"
@@ -11,7 +12,7 @@ import { waitForClusterState, withSession } from "../../with-session.ts"
 import { lookOf } from "./status.ts"
 
 export async function devices(context: Context): Promise<void> {
-  const { output, signal } = context
+  const { output, profile, signal, store } = context
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
     const status = session.status()
@@ -19,7 +20,16 @@ export async function devices(context: Context): Promise<void> {
       ...lookOf(context),
       fingerprintOf: (id) => fingerprint(publicKeyFromMemberId(id)),
     })
+    const clients = store === undefined ? listClientsWithSecret(gatewayClientsFolder(profile)) : []
     // Print now, because closing the session may have to wait for a refresh.
-    output.answer({ leader: status.leader, members: status.members.map(memberJson) }, text)
+    output.answer(
+      { leader: status.leader, members: status.members.map(memberJson), gateway_clients: clients },
+      text + clientsText(profile, clients),
+    )
   })
+}
+
+function clientsText(profile: string, clients: readonly string[]): string {
+  if (clients.length === 0) return ""
+  return `\n\nPhones and other clients of this device's gateway: ${clients.join(", ")}\nTo lock one out: ${cliPrefixForProfile(profile)} gateway secret NAME --revoke`
 }

@@ -45,7 +45,7 @@ export function addBasicCommands(program: Command, context: () => Context): void
   program
     .command("devices")
     .alias("members")
-    .description("List the devices that share the login.")
+    .description("List the devices that share the login, and this device's gateway clients.")
     .addHelpText("after", "\nExample:\n  quorate devices")
     .action(lazyCommandAction(context, () => import("./devices.ts"), "devices"))
   program

@@ -3,6 +3,7 @@
  * worth a new line.
  */
 
+import { openTickets } from "#admin/open-tickets"
 import { profileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus, Session } from "#api/types"
 import {
@@ -14,6 +15,7 @@ import {
 import { waitForAbort, type Context } from "../../context.ts"
 import { statusJson } from "#plugin/json"
 import { describeKeyLocation } from "../../terminal/key-text.ts"
+import { ticketsJson, ticketsText } from "../../terminal/open-tickets.ts"
 import type { Output } from "../../terminal/output.ts"
 import { statusLine, type StatusTextOptions, statusText } from "../../terminal/status-text.ts"
 import { storeStatusText, storeWarnings } from "../../terminal/store-status.ts"
@@ -48,10 +50,14 @@ export async function status(context: Context, options: StatusOptions): Promise<
     // Print before the session closes, because closing may have to wait for a refresh.
     const warnings = store === undefined ? "" : await storeWarnings(store)
     const programs = store === undefined ? await programStates(profile) : []
+    const tickets = store === undefined ? openTickets(profileDirectory(profile).path) : []
     const idle =
       runsOn || now.stage === "relogin" ? "" : `\n${output.prose(notRunningText(profile))}`
     const text = statusBlock(now, context) + idle + warnings + programsText(profile, programs)
-    output.answer({ ...statusJson(now), ...programsJson(programs) }, text)
+    output.answer(
+      { ...statusJson(now), ...programsJson(programs), ...ticketsJson(tickets) },
+      text + ticketsText(profile, tickets),
+    )
   })
 }
 

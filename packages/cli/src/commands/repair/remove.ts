@@ -3,8 +3,16 @@
  * whether removing it is safe, and rejects it otherwise.
  */
 
-import { quote, type QuorateError, retryableError, usageError, quotedNames } from "#base/errors"
+import {
+  errorCodeOrNull,
+  quote,
+  type QuorateError,
+  retryableError,
+  usageError,
+  quotedNames,
+} from "#base/errors"
 import { shellWord } from "#base/typed"
+import { cliPrefixForProfile, gatewayClientsFolder, listClientsWithSecret } from "#gateway/clients"
 import { fingerprint, isStorageWitness, publicKeyFromMemberId } from "#admin/members"
 import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
@@ -64,7 +72,7 @@ export async function remove(
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
       const before = session.status()
-      const member = memberMeant(meant, before.members)
+      const member = memberToRemove(meant, before.members, profile)
       const keep = kept.map((device) => memberMeant(device, before.members).id)
       agreeToLeave(member.id, before, agree)
       const expiresAtMs = before.expiresAt
@@ -234,6 +242,27 @@ export function memberMeant(meant: string, members: readonly MemberStatus[]): Me
     throw cliUsageError(`${quote(member.name)} is this device itself`, hint)
   }
   return member
+}
+
+/** A paired phone isn't a member, but its owner may try to remove it like one. */
+function memberToRemove(
+  meant: string,
+  members: readonly MemberStatus[],
+  profile: string,
+): MemberStatus {
+  try {
+    return memberMeant(meant, members)
+  } catch (error) {
+    const isClient = listClientsWithSecret(gatewayClientsFolder(profile)).includes(meant)
+    if (!isClient || errorCodeOrNull(error) !== "NOT_A_MEMBER") throw error
+    const revoke = `${cliPrefixForProfile(profile)} gateway secret ${meant} --revoke`
+    const message = `${quote(meant)} is not a member, but a client of this device's gateway`
+    throw usageError(
+      "NOT_A_MEMBER",
+      message,
+      `on each device that gave it a secret, run: ${revoke}`,
+    )
+  }
 }
 
 function notFound(meant: string, members: readonly MemberStatus[]): QuorateError {

@@ -14,6 +14,7 @@ import { adoptedPrograms } from "#gateway/programs"
 import { cliPrefixForProfile } from "#gateway/clients"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { loginsDirectory, openProfileDirectory } from "#internal/io/machine/profile"
+import { TICKETS_FOLDER } from "#admin/open-tickets"
 import { BINDING_FILE, deleteStoreNote, hostLock, STANDBY_FOLDER } from "#admin/profile"
 import { onDisk } from "#plugin/inspect"
 import { hasRecord } from "#admin/settings"
@@ -237,6 +238,7 @@ const PARTS = [
   "gateway",
   TOKEN_FILE_NOTES_FOLDER,
   "guesses",
+  TICKETS_FOLDER,
   "members.json",
   "pipe",
   "pipe.secret",

@@ -1,0 +1,29 @@
+/** What `status` says about the tickets with which a device can still join. */
+
+import type { OpenTicket } from "#admin/open-tickets"
+import { cliPrefixForProfile } from "#gateway/clients"
+import { type JsonObject, unixSeconds } from "#plugin/json"
+import { hasLastingMember } from "../service/keep-running.ts"
+import { untilText } from "./text.ts"
+
+export function ticketsJson(tickets: readonly OpenTicket[]): JsonObject {
+  if (tickets.length === 0) return {}
+  return {
+    tickets: tickets.map(({ expiresAtMs, pid }) => ({ expires_at: unixSeconds(expiresAtMs), pid })),
+  }
+}
+
+/** Returns a paragraph to append, or nothing. */
+export function ticketsText(profile: string, tickets: readonly OpenTicket[]): string {
+  if (tickets.length === 0) return ""
+  const lines = tickets.map(
+    ({ expiresAtMs, pid }) =>
+      `A ticket is open until ${untilText(expiresAtMs)}. To cancel it, end process ${pid}, which serves it.`,
+  )
+  const quorate = cliPrefixForProfile(profile)
+  if (hasLastingMember(profile))
+    lines.push(
+      `If \`invite\` has already ended, that is the background process: run \`${quorate} down\`, then \`${quorate} up\`.`,
+    )
+  return `\n\n${lines.join("\n")}`
+}
