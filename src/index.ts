@@ -72,7 +72,6 @@ export type {
   RecoverOptions,
   Removal,
   RemovalOptions,
-  WitnessSetup,
   ServerTokens,
   Session,
   SessionEvent,

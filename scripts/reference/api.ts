@@ -26,7 +26,7 @@ const TASKS: Readonly<Record<string, string>> = {
     LogoutOptions LoginEnd`,
   "Add and remove devices": `InviteOptions OpenInvitation InvitationEnd InvitedMember Newcomer
     PairingAttempt joinCluster JoinClusterOptions Joined prepareJoin JoinOptions Joining Joiner
-    Inviter RecoverOptions RemovalOptions WitnessSetup Removal`,
+    Inviter RecoverOptions RemovalOptions Removal`,
   "Show the status": `ClusterStatus Stage MemberStatus IfClosed SessionEvent AttemptEvent
     describeStage StageDescription StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
     Reason`,

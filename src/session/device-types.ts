@@ -224,13 +224,3 @@ export interface RecoverOptions {
    */
   readonly keep?: readonly string[] | undefined
 }
-
-/** The result of {@link Session.setWitnessStorage}. */
-export interface WitnessSetup {
-  /**
-   * `complete`: two devices and the storage vote, so each of the two refreshes alone.
-   * `needs-other-device`: another device has to join, or to get the URL. `pending`: the setup
-   * wasn't complete in time, and continues while the devices run.
-   */
-  readonly type: "complete" | "needs-other-device" | "pending"
-}

@@ -65,7 +65,6 @@ import type {
   ServerTokens,
   Session,
   Token,
-  WitnessSetup,
 } from "./types.ts"
 import { waitUntilCaughtUp } from "./wait-for-status.ts"
 import { waitForWitness } from "./witness-setup.ts"
@@ -339,7 +338,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     return this.#run("harden", { preview: options.preview ?? false })
   }
 
-  async setWitnessStorage(url: string): Promise<WitnessSetup> {
+  async setWitnessStorage(url: string): Promise<void> {
     const before = this.status()
     await this.#run("witness-storage", witnessRequest(url))
     const { signal } = this.#closing

@@ -23,7 +23,6 @@ import type {
   RemovalOptions,
   Removal,
   RecoverOptions,
-  WitnessSetup,
 } from "./device-types.ts"
 
 export type { Newcomer, RecoverPreview, RespondingMember } from "../core/ports/commands.ts"
@@ -64,7 +63,6 @@ export type {
   InvitedMember,
   Removal,
   RecoverOptions,
-  WitnessSetup,
 } from "./device-types.ts"
 
 /**
@@ -272,14 +270,15 @@ export interface Session {
   /**
    * Does the same as the option `cluster.witnessStorage`, but at once, and also adds a storage
    * witness again that was removed. Waits up to a minute until two devices and the storage vote,
-   * unless another device has to join or to get the URL first. Meanwhile, and if the setup isn't
-   * complete, `describeStage(status()).advice` says which device is needed.
+   * unless another device has to join or to get the URL first. The setup is complete once
+   * `status().members` has three voters. Until then, `describeStage(status()).advice` says which
+   * device is needed.
    *
    * @throws QuorateError `INVALID_OPTIONS` if the storage is unsuitable or denies access;
    *   `STORE_UNREACHABLE`; `ALREADY_INITIALIZED` if the witness is at another URL; `UPDATE_NEEDED`,
    *   which lists the outdated devices; `DECLINED` if this isn't a full member.
    */
-  setWitnessStorage(url: string): Promise<WitnessSetup>
+  setWitnessStorage(url: string): Promise<void>
   /**
    * Creates a single-use ticket, and admits the device that passes it to `joinCluster`.
    *

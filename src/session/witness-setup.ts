@@ -2,7 +2,7 @@
 
 import { isStorageWitness } from "../core/refresh/state/member-id.ts"
 import { advise, hasVotingStorage } from "../core/refresh/status/advice.ts"
-import type { ClusterStatus, Session, WitnessSetup } from "./types.ts"
+import type { ClusterStatus, Session } from "./types.ts"
 import { waitUntil } from "./wait-for-status.ts"
 
 /** The admission and the changes of the voters take several writes to the storage, in ms. */
@@ -17,17 +17,24 @@ export async function waitForWitness(
   session: Pick<Session, "status">,
   before: ClusterStatus,
   signal: AbortSignal,
-): Promise<WitnessSetup> {
+): Promise<void> {
+  await waitUntil(session, signal, SETUP_MS, (status) => setupState(before, status) !== "pending")
+}
+
+/**
+ * `complete`: two devices and the storage vote. `needs-other-device`: another device has to join,
+ * or to get the URL. `pending`: the setup continues while the devices run.
+ */
+export function setupState(
+  before: ClusterStatus,
+  status: ClusterStatus,
+): "complete" | "needs-other-device" | "pending" {
   // Only a device that has the URL can have added the witness.
   const hasPeerUrl = before.storageWitness === "not_configured"
-  const stateOf = (status: ClusterStatus): WitnessSetup["type"] => {
-    if (status.storageWitness === "ok" && hasVotingStorage(status)) return "complete"
-    const [next] = advise(status).precautions
-    const isLedElsewhere = next?.type === "finish-setup" && next.devices.length > 0
-    const needsDevice = next?.type === "invite" || (isLedElsewhere && !hasPeerUrl)
-    const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))
-    return isLoaded && needsDevice ? "needs-other-device" : "pending"
-  }
-  await waitUntil(session, signal, SETUP_MS, (status) => stateOf(status) !== "pending")
-  return { type: stateOf(session.status()) }
+  if (status.storageWitness === "ok" && hasVotingStorage(status)) return "complete"
+  const [next] = advise(status).precautions
+  const isLedElsewhere = next?.type === "finish-setup" && next.devices.length > 0
+  const needsDevice = next?.type === "invite" || (isLedElsewhere && !hasPeerUrl)
+  const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))
+  return isLoaded && needsDevice ? "needs-other-device" : "pending"
 }

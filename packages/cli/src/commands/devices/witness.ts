@@ -2,9 +2,10 @@
 
 import { QuorateError, quotedNames } from "#base/errors"
 import { isStorageWitness } from "#admin/members"
+import { setupState } from "#admin/witness-storage"
 import { raceWithAbort } from "#internal/session/keep-alive"
 import { describeStage } from "#api/describe"
-import type { ClusterStatus, Session, WitnessSetup } from "#api/types"
+import type { ClusterStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { nextSteps, precautionLines, precautionsOf } from "../../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
@@ -37,10 +38,10 @@ export function setUpWitness(context: Context, url: string): Promise<WitnessResu
     await waitForClusterState(session, context.signal)
     const before = session.status()
     const stopPrinting = printProgress(context, session)
-    const setUp = (): Promise<WitnessSetup> =>
-      raceWithAbort(session.setWitnessStorage(url), context.signal)
-    const { type } = await setUpStorage(context, url, setUp).finally(stopPrinting)
+    const setUp = (): Promise<void> => raceWithAbort(session.setWitnessStorage(url), context.signal)
+    await setUpStorage(context, url, setUp).finally(stopPrinting)
     const status = session.status()
+    const type = setupState(before, status)
     if (type === "pending") throw unfinished(status)
     const complete = type === "complete"
     const result = complete ? doneText(before, status) : "The storage works, and its URL is saved."
