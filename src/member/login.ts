@@ -35,8 +35,8 @@ export interface LoginCommandsOptions {
   readonly identity: Identity
   readonly storage: BlobStore
   /**
-   * Returns the cluster's members. Undefined if unknown processes refresh the login too, perhaps with
-   * an older release.
+   * Returns the cluster's members. Undefined if unknown processes refresh the login too, perhaps
+   * with an older release.
    */
   readonly members: (() => readonly MemberStatus[]) | undefined
   readonly programs: SharedPrograms | undefined

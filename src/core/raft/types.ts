@@ -156,7 +156,7 @@ export interface AppendResponse {
    */
   readonly refused: Index
 }
-/** The leader's log is on its disk up to `index`. Only received: see `compat/follower-commit.ts`. */
+/** The leader's log is on its disk up to `index`. Never sent: see `compat/follower-commit.ts`. */
 export interface LeaderDurable {
   readonly type: "leader-durable"
   readonly term: Term
