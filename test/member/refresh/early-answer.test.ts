@@ -22,7 +22,7 @@ test("a refresh worker's response that cannot be read fails the attempt, and doe
     },
     endpoint: () => ({ prepare: () => Promise.resolve({}) }),
     server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },
-    targets: { maySend: () => true, ofLock: () => null },
+    targets: { ofLock: () => null },
     worker: {
       dial: () => {},
       sends: () => 0,

@@ -21,7 +21,7 @@ test("a member that is closed, removed or restored while its request is being pr
       },
     }),
     server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },
-    targets: { maySend: () => true, ofLock: () => null },
+    targets: { ofLock: () => null },
     worker: {
       dial: () => {},
       latest: () => 0,

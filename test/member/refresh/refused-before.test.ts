@@ -33,7 +33,7 @@ test("a refresh lock in doubt sends nothing more after a rejection of its token 
             : { type: "in-doubt", cause: "bad_response", spent: true },
         ),
     }),
-    targets: { maySend: () => true, ofLock: () => null },
+    targets: { ofLock: () => null },
     server: { read: () => ({ uptimeMs: 0, wallMs: 0 }), nowMs: () => 7, fromWall: () => 7 },
     worker: {
       dial: () => {},

@@ -5,10 +5,14 @@ import type { RefreshSenderOptions } from "../../../src/member/refresh/send.ts"
  * without peers, unless `gate` says otherwise.
  */
 export function senderOptions(
-  parts: object,
+  parts: { readonly stateMachine: { readonly state: object } },
   resultBuilder: object,
   gate: object = {},
 ): RefreshSenderOptions {
+  // It stays the same object, because tests change it.
+  const { state } = parts.stateMachine
+  if (!("spenders" in state)) Object.assign(state, { spenders: [] })
+  const all = { ...parts, stateMachine: { ...parts.stateMachine, state, planned: () => state } }
   const alone = {
     fallback: "proof",
     hasLeader: () => false,
@@ -19,8 +23,8 @@ export function senderOptions(
     peerCheck: { knowledge: () => "nothing-newer" },
   }
   return {
-    ...parts,
+    ...all,
     resultBuilder,
-    gate: { ...parts, ...alone, ...gate },
+    gate: { ...all, ...alone, ...gate },
   } as unknown as RefreshSenderOptions
 }
