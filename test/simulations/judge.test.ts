@@ -68,6 +68,15 @@ describe("the judge's rules", () => {
     expect(refreshed(true).lacks("m1", null)).toBe(null)
   })
 
+  test("a login that is still in progress may outlast a logout, but a complete one may not", () => {
+    const judge = refreshed(false)
+    judge.loggedIn("in progress")
+    judge.logoutRequested("m1")()
+
+    expect(judge.served("m1", "in progress")).toBe(null)
+    expect(judge.served("m1", "first")).toMatch(/^rule 3/)
+  })
+
   test("a logout ends the logins that were made before it, and a removal ends all", () => {
     const judge = refreshed(false)
     const succeeded = judge.logoutRequested("m0")

@@ -65,12 +65,16 @@ export class Judge {
     this.#grantOf(refreshToken).isOver = true
   }
 
-  /** A logout concerns all grants that exist now. Call the result if the command succeeds. */
+  /**
+   * A logout ends the logins that are complete, and may end those still in progress. Call the
+   * result if the command succeeds.
+   */
   logoutRequested(device: string): () => void {
     const grants = [...this.#grants.values()]
     for (const grant of grants) grant.isOver = true
     this.#loggedOut.add(device)
-    return () => grants.forEach(({ endedOn }) => endedOn.add(device))
+    const complete = grants.filter(({ servedOn }) => servedOn.size > 0)
+    return () => complete.forEach(({ endedOn }) => endedOn.add(device))
   }
 
   /** The device has told its callers that it is logged out, or that it was removed. */
