@@ -89,12 +89,12 @@ export class ClusterLogout {
     const { server, stateMachine, transport } = this.#options
     const { state } = stateMachine
     login.commands.logoutRequested()
-    const newest = this.#newestLogin(this.#options.carryOver.readDisk().state)
+    const disk = this.#options.carryOver.readDisk().state
+    const newest = this.#newestLogin(disk)
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
     if (newest !== null) throwIfForbiddenHere("log out", stateMachine.devices())
-    if (state.members.length > 1 && isFullMember(state, self))
-      login.commands.withholdEarlierLogins()
+    if (disk.members.length > 1 && isFullMember(disk, self)) login.commands.withholdEarlierLogins()
     if (newest === null && !mayOthersHaveOwn)
       return login.commands.progress(replicatedLog.hasQuorum)
     // A peer may have logged in for itself since it last confirmed.
