@@ -1,5 +1,6 @@
 /** Follows the setup of a storage witness, from the check of the storage until it votes. */
 
+import { QuorateError } from "../core/base/errors.ts"
 import { isStorageWitness } from "../core/refresh/state/member-id.ts"
 import { advise, hasVotingStorage } from "../core/refresh/status/advice.ts"
 import type { ClusterStatus, Session } from "./types.ts"
@@ -17,8 +18,14 @@ export async function waitForWitness(
   session: Pick<Session, "status">,
   before: ClusterStatus,
   signal: AbortSignal,
+  withinMs: number = SETUP_MS,
 ): Promise<void> {
-  await waitUntil(session, signal, SETUP_MS, (status) => setupState(before, status) !== "pending")
+  const isSettled = (status: ClusterStatus): boolean => setupState(before, status) !== "pending"
+  if (await waitUntil(session, signal, withinMs, isSettled)) return
+  const message = "the URL is saved, but the storage witness isn't set up yet"
+  throw new QuorateError("NO_QUORUM", "retryable", message, {
+    hint: "keep both devices on and connected, and `status().storageWitness` becomes `ok`",
+  })
 }
 
 /**

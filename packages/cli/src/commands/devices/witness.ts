@@ -1,6 +1,6 @@
 /** `witness`: makes a git repository or a bucket the third voter, and says what is left to do. */
 
-import { QuorateError, quotedNames } from "#base/errors"
+import { isQuorateError, QuorateError, quotedNames } from "#base/errors"
 import { isStorageWitness } from "#admin/members"
 import { setupState } from "#admin/witness-storage"
 import { raceWithAbort } from "#internal/session/keep-alive"
@@ -38,7 +38,13 @@ export function setUpWitness(context: Context, url: string): Promise<WitnessResu
     await waitForClusterState(session, context.signal)
     const before = session.status()
     const stopPrinting = printProgress(context, session)
-    const setUp = (): Promise<void> => raceWithAbort(session.setWitnessStorage(url), context.signal)
+    const setUp = (): Promise<void> =>
+      raceWithAbort(session.setWitnessStorage(url), context.signal).catch((error: unknown) => {
+        const status = session.status()
+        const isSaved = (status.storageWitness ?? "not_configured") !== "not_configured"
+        const isUnfinished = isSaved && isQuorateError(error) && error.code === "NO_QUORUM"
+        throw isUnfinished ? unfinished(status) : error
+      })
     await setUpStorage(context, url, setUp).finally(stopPrinting)
     const status = session.status()
     const type = setupState(before, status)

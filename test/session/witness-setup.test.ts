@@ -1,0 +1,39 @@
+// When `setWitnessStorage` reports success.
+
+import { expect, test } from "vitest"
+
+import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
+import type { ClusterStatus } from "../../src/session/types.ts"
+import { waitForWitness } from "../../src/session/witness-setup.ts"
+
+/** The desk leads, and is connected to the laptop and the storage. */
+function statusWith(role: "learner" | "voter"): ClusterStatus {
+  const member = { capability: "full", connected: true, lastSeen: 1, role, self: false }
+  return {
+    stage: "ready",
+    cause: null,
+    quorum: true,
+    leader: "desk",
+    suspects: [],
+    storageWitness: role === "voter" ? "ok" : "pending",
+    members: [
+      { ...member, id: "desk", name: "desk", role: "voter", self: true },
+      { ...member, id: "laptop", name: "laptop" },
+      { ...member, id: `${STORAGE_WITNESS_KEY}.1`, name: "storage", capability: "witness" },
+    ],
+  } as unknown as ClusterStatus
+}
+
+const wait = (status: ClusterStatus): Promise<void> =>
+  waitForWitness({ status: () => status }, status, new AbortController().signal, 0)
+
+test("a setup with three voters succeeds", async () => {
+  await expect(wait(statusWith("voter"))).resolves.toBeUndefined()
+})
+
+test("a setup that still has one voter when the time is up fails", async () => {
+  await expect(wait(statusWith("learner"))).rejects.toMatchObject({
+    code: "NO_QUORUM",
+    kind: "retryable",
+  })
+})
