@@ -37,8 +37,19 @@ describe("pages", () => {
       exclude: (path) => path.includes("node_modules"),
     })
 
-    expect([...PAGES, ...folders].flatMap(brokenLinks)).toEqual([])
+    expect([...PAGES, ...folders].flatMap((path) => brokenLinks(path, isInRepository))).toEqual([])
     expect(folders.length).toBeGreaterThan(5)
+  })
+
+  test("the package has its whole manual, and every file that the manual links to", () => {
+    const listed = packageJson.files.filter((pattern) => !/^!?dist/.test(pattern))
+    const patterns = ["README.md", "LICENSE", ...listed].flatMap((one) => [one, `${one}/**`])
+    const packed = globSync(patterns, { cwd: ROOT }).map((path) => join(ROOT, path))
+    const pages = packed.filter((path) => path.endsWith(".md")).map((path) => relative(ROOT, path))
+    const isPacked = (path: string): boolean => packed.includes(join(ROOT, path))
+
+    expect(PAGES.filter((path) => !isPacked(path))).toEqual([])
+    expect(pages.flatMap((path) => brokenLinks(path, isPacked))).toEqual([])
   })
 
   test("every path that the manual names exists", () => {
@@ -63,6 +74,14 @@ describe("pages", () => {
     ).toEqual([])
   })
 
+  test("every page of an optional part is in their list", () => {
+    const list = page("docs/optional-parts.md")
+    const parts = PAGES.filter((path) => path.startsWith("packages/"))
+
+    expect(parts.filter((path) => !list.includes(`(../${path})`))).toEqual([])
+    expect(parts.length).toBeGreaterThan(10)
+  })
+
   test("the generated parts of the manual are as `npm run reference` makes them", () => {
     const old = PAGES.filter((path) => page(path) !== withNewReference(page(path)))
 
@@ -71,8 +90,8 @@ describe("pages", () => {
   })
 
   test("every row of the API reference has a description", () => {
-    const rows = ["api", "api-integrations"].flatMap((name) =>
-      page(`docs/reference/${name}.md`).split("\n"),
+    const rows = ["docs/reference/api.md", "packages/adapters/docs/api-integrations.md"].flatMap(
+      (path) => page(path).split("\n"),
     )
 
     expect(rows.filter((row) => /^\| `.*\| +\|$/.test(row))).toEqual([])
@@ -120,14 +139,18 @@ function anchors(path: string): readonly string[] {
   return [...page(path).matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) => anchorOf(heading))
 }
 
-function brokenLinks(path: string): readonly string[] {
+function isInRepository(path: string): boolean {
+  return existsSync(join(ROOT, path))
+}
+
+function brokenLinks(path: string, exists: (path: string) => boolean): readonly string[] {
   return [...page(path).matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, target = ""]) => target)
     .filter((target) => !/^https?:/.test(target))
     .filter((target) => {
       const [file = "", anchor] = target.split("#")
       const to = file === "" ? path : relative(ROOT, join(ROOT, dirname(path), file))
-      if (!existsSync(join(ROOT, to))) return true
+      if (!exists(to)) return true
       return anchor !== undefined && !anchors(to).includes(anchor)
     })
     .map((target) => `${path}: ${target}`)

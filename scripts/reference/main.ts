@@ -84,7 +84,8 @@ function secondLoginTable(): string {
 }
 
 if (import.meta.main) {
-  for (const path of globSync("docs/**/*.md", { cwd: ROOT }).map((name) => join(ROOT, name))) {
+  const pages = globSync("{docs,packages/*/docs}/**/*.md", { cwd: ROOT })
+  for (const path of pages.map((name) => join(ROOT, name))) {
     writeFileSync(path, withNewReference(readFileSync(path, "utf8")))
   }
 }

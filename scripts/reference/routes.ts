@@ -1,6 +1,6 @@
 /**
- * Makes the list of the gateway's requests for docs/guides/gateway.md, from the description that it
- * serves.
+ * Makes the list of the gateway's requests for packages/gateway/docs/gateway.md, from the
+ * description that it serves.
  */
 
 import description from "../../packages/gateway/src/openapi.json" with { type: "json" }

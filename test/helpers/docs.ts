@@ -11,7 +11,9 @@ export const PAGES: readonly string[] = [
   "CHANGELOG.md",
   "CONTRIBUTING.md",
   "SECURITY.md",
-  ...globSync("docs/**/*.md", { cwd: ROOT }).map((path) => path.replaceAll("\\", "/")),
+  ...globSync("{docs,packages/*/docs}/**/*.md", { cwd: ROOT }).map((path) =>
+    path.replaceAll("\\", "/"),
+  ),
 ]
 
 export function page(path: string): string {

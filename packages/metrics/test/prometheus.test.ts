@@ -96,7 +96,7 @@ test("the metrics count the time without a quorum, also during an outage", async
 
 test("the metrics reference lists every metric", async () => {
   const { metrics } = metered("cli", new FakeMember())
-  const page = readFileSync(new URL("../../../docs/reference/metrics.md", import.meta.url), "utf8")
+  const page = readFileSync(new URL("../docs/metrics.md", import.meta.url), "utf8")
 
   const families = [...(await metrics.text()).matchAll(/^# TYPE (\S+) (\S+)/gm)]
   const rows = families.map(

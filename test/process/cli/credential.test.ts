@@ -187,7 +187,7 @@ test.each([
 
 /** Runs the manual's lines for a program, and then `more`, in a home of their own. */
 function asInManual(one: Lab, program: string, more: string): Promise<string> {
-  const manual = readFileSync("docs/guides/third-party-programs.md", "utf8")
+  const manual = readFileSync("packages/gateway/docs/third-party-programs.md", "utf8")
   const lines = manual.split(`**${program}**`)[1]?.split("```")[1]?.replace(/^sh/, "")
   const { PATH = "" } = process.env
   const child = spawn("sh", ["-ec", `${lines ?? "exit 1"}\n${more}`], {
