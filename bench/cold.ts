@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process"
 
 import { withCrowd } from "./crowd.ts"
 import { buildPackage, PACKAGE } from "./package.ts"
-import { type Line, medianOf, print, short } from "./table.ts"
+import { besideBare, type Line, medianOf, print, short } from "./table.ts"
 
 /** Each program rests until its start is over, and then prints how long its refresh took, in ms. */
 const timed = (prepare: string, refresh: string, end: string): string => `${prepare}
@@ -61,8 +61,8 @@ export async function coldRefreshes(rounds: number): Promise<readonly Line[]> {
     return [
       {
         measured: "From the rejection until the caller has a new token",
-        result: `${short(memberMs)} ms (${(memberMs / bareMs).toFixed(2)}×)`,
-        beside: { "Bare request": `${short(bareMs)} ms` },
+        result: `${short(memberMs)} ms`,
+        beside: besideBare(memberMs, bareMs),
       },
     ]
   })

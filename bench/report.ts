@@ -1,7 +1,7 @@
 /** Prints the measurements of refreshes between devices. */
 
 import type { Round } from "./refresh.ts"
-import { goal, head, type Line, medianOf, print, row, short } from "./table.ts"
+import { besideBare, goal, head, type Line, medianOf, print, row, short } from "./table.ts"
 
 /**
  * The goal: at a server that answers at once, a refresh of three members takes at most so many
@@ -56,12 +56,12 @@ export function report(rounds: readonly Round[]): readonly Line[] {
   }
   const total = medianOf(of((one) => one.total))
   const bare = medianOf(of((one) => one.bare))
-  const ratio = goal("all three, compared with a bare request", total / bare, MOST)
+  goal("all three, compared with a bare request", total / bare, MOST)
   return [
     {
       measured: "From the demand until all three members have the token",
-      result: `${short(total)} ms (${ratio})`,
-      beside: { "Bare request": `${short(bare)} ms` },
+      result: `${short(total)} ms`,
+      beside: besideBare(total, bare),
     },
   ]
 }

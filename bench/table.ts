@@ -55,6 +55,11 @@ export function goal(name: string, ratio: number, most: number): string {
   return times
 }
 
+/** The columns that compare a time with that of a bare request of the same run, both in ms. */
+export function besideBare(ms: number, bareMs: number): Readonly<Record<string, string>> {
+  return { "Bare request": `${short(bareMs)} ms`, Ratio: `${(ms / bareMs).toFixed(2)}×` }
+}
+
 /** Returns a Markdown table with a column for quorate and one for each alternative. */
 export function tableOf(lines: readonly Line[]): string {
   const others = [...new Set(lines.flatMap(({ beside = {} }) => Object.keys(beside)))]
