@@ -8,6 +8,7 @@ import { once } from "node:events"
 import {
   copyFileSync,
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -16,7 +17,7 @@ import {
   writeFileSync,
 } from "node:fs"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 
 import { beforeAll, expect, test } from "vitest"
 import { WebSocket } from "ws"
@@ -49,12 +50,23 @@ test("the packed package's command logs in, refreshes with a refresh worker, and
   expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
 })
 
-test("every link of the packed README leads to a file of the package", () => {
-  const readme = readFileSync(join(modules, "quorate/README.md"), "utf8")
-  const links = readme.match(/(?<=\]\(|src="|srcset=")(?!https?:)[^)"#]+/g) ?? []
+test("every link of the packed pages leads to a file of the package", () => {
+  const root = join(modules, "quorate")
+  const links = globSync("**/*.md", { cwd: root }).flatMap((path) => {
+    const text = readFileSync(join(root, path), "utf8")
+    const targets = text.match(/(?<=\]\(|src="|srcset=")(?!https?:)[^)"#]+/g) ?? []
+    return targets.map((target) => join(dirname(path), target))
+  })
 
-  expect(links.length).toBeGreaterThan(40)
-  expect(links.filter((link) => !existsSync(join(modules, "quorate", link)))).toEqual([])
+  expect(links.length).toBeGreaterThan(100)
+  expect(links.filter((link) => !existsSync(join(root, link)))).toEqual([])
+})
+
+test("a CommonJS application can require the packed package", () => {
+  const args = ["--input-type=commonjs", "--print", 'typeof require("quorate").openSession']
+  const said = execFileSync(process.execPath, args, { cwd: join(modules, ".."), encoding: "utf8" })
+
+  expect(said.trim()).toBe("function")
 })
 
 /** One export of each entry of the package. */
