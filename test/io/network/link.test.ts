@@ -43,9 +43,10 @@ const HELLO = {
   release: "0.2.0",
   level: 1,
 }
+// As it is sent, with the released name of the lock.
 const SHOW = {
   type: "show",
-  result: { type: "result", pair: PAIR, lock: null, signature: new Uint8Array(64) },
+  result: { type: "result", pair: PAIR, turn: null, signature: new Uint8Array(64) },
 } as const
 const DEMAND = { type: "demand", epoch: 1, generation: 1 } as const
 
