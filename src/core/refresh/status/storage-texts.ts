@@ -23,7 +23,12 @@ export type StorageProblem =
 /** Why a storage that works may cost the login. */
 export type StorageWarning = "local_path" | "synced_folder"
 
-export type StorageTexts = Readonly<Record<StorageProblem, readonly [cause: string, fix: string]>>
+export type StorageTexts = Readonly<
+  Record<StorageProblem, readonly [cause: string, fix: string]> & {
+    /** The fix for a problem that only a newer release knows. */
+    unknown: string
+  }
+>
 
 export const STORAGE_EN: StorageTexts = {
   not_configured: ["its URL is missing here", "use the same URL as on the other device"],
@@ -74,6 +79,7 @@ export const STORAGE_EN: StorageTexts = {
     "this profile was restored from a backup, or has missed a recovery",
     "connect the devices once",
   ],
+  unknown: "update quorate on this device",
 }
 
 export const STORAGE_ZH: StorageTexts = {
@@ -116,6 +122,7 @@ export const STORAGE_ZH: StorageTexts = {
     "请在此设备上更新 quorate。如果没有设备使用更新的版本，请让所有设备互相连接一次",
   ],
   device_behind: ["此配置是从备份恢复的，或错过了一次恢复操作", "请让设备互相连接一次"],
+  unknown: "请在此设备上更新 quorate",
 }
 
 const WARNINGS: Readonly<Record<StorageWarning, readonly [cause: string, fix: string]>> = {
@@ -141,9 +148,7 @@ export function describeStorageWarning({
 /** @param problem may come from a newer release, through the status. */
 export function describeStorageProblem(
   problem: string,
-  texts: StorageTexts = STORAGE_EN,
+  { unknown, ...texts }: StorageTexts = STORAGE_EN,
 ): readonly [cause: string, fix: string] {
-  return Object.hasOwn(texts, problem)
-    ? texts[problem as StorageProblem]
-    : [problem, texts.outdated[1]]
+  return Object.hasOwn(texts, problem) ? texts[problem as StorageProblem] : [problem, unknown]
 }

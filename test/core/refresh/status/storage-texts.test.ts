@@ -2,6 +2,9 @@ import { expect, test } from "vitest"
 
 import { describeStorageProblem } from "../../../../src/core/refresh/status/storage-texts.ts"
 
-test.each(["over_quota", "constructor"])("the unknown problem %s calls for an update", (code) => {
-  expect(describeStorageProblem(code)).toEqual([code, "update quorate on this device"])
-})
+test.each(["over_quota", "constructor", "unknown"])(
+  "the unknown problem %s calls for an update",
+  (code) => {
+    expect(describeStorageProblem(code)).toEqual([code, "update quorate on this device"])
+  },
+)
