@@ -13,6 +13,7 @@ import type {
   AdviceStatus,
   Circumstances,
   Precaution,
+  StageStatus,
   Step,
 } from "./advice-types.ts"
 import { devicesThatCanLogIn } from "./permissions.ts"
@@ -22,7 +23,7 @@ import type { Reason } from "./texts.ts"
 
 export function advise(status: AdviceStatus, circumstances: Circumstances = {}): Advice {
   const reason = reasonFor(status)
-  const lacksQuorum = reason === "no_quorum" || (status.quorum === false && NEEDS_LOGIN.has(reason))
+  const lacksQuorum = reason === "no_quorum" || loginNeedsQuorum(status, reason)
   const storageProblem = lacksQuorum && !isThirdDevice(status) ? storageProblemOf(status) : null
   const steps = stepsFor(status, reason, storageProblem)
   const isTold = storageProblem !== null && steps.length > 0
@@ -30,6 +31,29 @@ export function advise(status: AdviceStatus, circumstances: Circumstances = {}):
     ({ type }) => !isTold || type !== "fix-storage",
   )
   return { reason, storageProblem, steps, precautions }
+}
+
+/**
+ * Returns the part of `advise` that a web page shows: the steps that end in a login, and the
+ * fallback that its gateway advises. The other steps are taken on the gateway's device.
+ */
+export function advisePage(status: StageStatus): Advice {
+  const { fallbackAdvice } = status
+  const reason = reasonFor(status)
+  const votes = status.members.some((one) => one.self && isVoter(one))
+  const allowsStandby = fallbackAdvice === "standby-login"
+  return {
+    reason,
+    storageProblem: reason === "no_quorum" && votes ? storageProblemOf(status) : null,
+    steps:
+      reason === null || getsTokens(status)
+        ? []
+        : withStandbyLogin(status, stepsToLogIn(status, reason)),
+    precautions:
+      allowsStandby || fallbackAdvice === "witness"
+        ? [{ type: "add-fallback", allowsStandby }]
+        : [],
+  }
 }
 
 /** Returns the status as it is for a caller that has waited in vain, however old the status is. */
@@ -87,8 +111,6 @@ function reasonFor(status: AdviceStatus): Reason | null {
 function storageProblemOf(status: AdviceStatus): string | null {
   const { members, storageWitness = "ok" } = status
   if (storageWitness === "ok" || storageWitness === "pending") return null
-  // The object is encrypted for a new device only from the next write on.
-  if (storageWitness === "unreadable" && isThirdDevice(status)) return null
   // Only a device that may refresh ever uses the storage.
   return members.some((one) => one.self && !isFull(one)) ? null : storageWitness
 }
@@ -100,48 +122,71 @@ function stepsFor(
   reason: Reason | null,
   storageProblem: string | null,
 ): readonly Step[] {
-  const { copied, inDoubtSince = null, stage, standby, stopsAt } = status
+  const { copied, inDoubtSince = null, stage } = status
   if (reason === null) return copied === true ? [{ type: "invite-copy" }] : []
-  const works = stage !== "connecting" && stage !== "relogin" && stopsAt === undefined
   // This quorum doesn't return by itself, even if tokens still come without it.
   const isStuck = reason === "no_quorum" && isSoleVoterRestored(status)
-  if (works && standby !== "needed" && !isStuck) return []
+  if (getsTokens(status) && !isStuck) return []
   // The storage is intact, and only another device can bring this one up to date.
   if (storageProblem === "device_behind") return stepsAfterRestore(status)
   // The cause of an in-doubt refresh may be the server's last response.
   const isInDoubt = stage !== "relogin" && reason !== "restored" && inDoubtSince !== null
-  const steps = [
+  return withStandbyLogin(status, [
     ...(storageProblem === null ? [] : [{ type: "fix-storage", problem: storageProblem } as const]),
     ...stepsForSharedLogin(status, isInDoubt ? "in_doubt" : reason),
-  ]
-  const wouldHelp = standby === "possible" || standby === "needed"
+  ])
+}
+
+function getsTokens({ stage, standby, stopsAt }: AdviceStatus): boolean {
+  const works = stage !== "connecting" && stage !== "relogin" && stopsAt === undefined
+  return works && standby !== "needed"
+}
+
+function withStandbyLogin(status: AdviceStatus, steps: readonly Step[]): readonly Step[] {
+  const wouldHelp = status.standby === "possible" || status.standby === "needed"
   return wouldHelp && allowsStandbyLogin(status)
     ? steps.toSpliced(1, 0, { type: "standby-login" })
     : steps
 }
 
 function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Step[] {
-  // A login needs a quorum, like a refresh.
-  const needsQuorum = status.quorum === false && NEEDS_LOGIN.has(reason)
-  const logIn: Step = { type: "log-in", devices: devicesThatCanLogIn(status.members), needsQuorum }
-  const holders = absentHolders(status)
-  const openHolder: readonly Step[] =
-    holders.length === 0 ? [] : [{ type: "open-holder", devices: holders }]
-  if (needsQuorum) return stepsWithoutQuorum(status).toSpliced(1, 0, logIn)
+  const toLogIn = stepsToLogIn(status, reason)
+  if (loginNeedsQuorum(status, reason))
+    return stepsWithoutQuorum(status).toSpliced(1, 0, ...toLogIn)
+  if (reason === "in_doubt" || reason === "holder_away") return [...toLogIn, { type: "take-over" }]
+  if (toLogIn.length > 0) return toLogIn
   if (reason === "no_quorum") return stepsWithoutQuorum(status)
   if (reason === "restored") return stepsAfterRestore(status)
   if (reason === "removed") return [{ type: "join-again" }]
-  if (NEEDS_LOGIN.has(reason) || reason === "login_awaited") return [logIn]
-  if (reason === "stuck" || reason === "spent_elsewhere") return [...openHolder, logIn]
-  if (reason === "in_doubt" || reason === "holder_away")
-    return [...openHolder, logIn, { type: "take-over" }]
   if (REFUSED.has(reason)) return [{ type: "usual-action" }, { type: "retry" }]
   if (Object.hasOwn(EN.actions, reason)) return [{ type: "usual-action" }]
-  // The token still works, but no new one will come by itself.
-  if (status.stopsAt !== undefined) return [...openHolder, logIn]
   // Nothing is planned, for example because the device has just joined.
   return status.stage === "connecting" && status.nextAttemptAt === null ? [{ type: "retry" }] : []
 }
+
+/** Empty if a login isn't the remedy. */
+function stepsToLogIn(status: AdviceStatus, reason: Reason): readonly Step[] {
+  const needsQuorum = loginNeedsQuorum(status, reason)
+  const logIn: Step = { type: "log-in", devices: devicesThatCanLogIn(status.members), needsQuorum }
+  if (NEEDS_LOGIN.has(reason) || reason === "login_awaited") return [logIn]
+  // The token still works, but no new one will come by itself.
+  const isEnding = status.stopsAt !== undefined && !Object.hasOwn(EN.actions, reason)
+  if (!isEnding && !WAITS_FOR_HOLDER.has(reason)) return []
+  const devices = absentHolders(status)
+  return devices.length === 0 ? [logIn] : [{ type: "open-holder", devices }, logIn]
+}
+
+/** A login needs a quorum, like a refresh. */
+function loginNeedsQuorum({ quorum }: AdviceStatus, reason: Reason | null): boolean {
+  return quorum === false && NEEDS_LOGIN.has(reason)
+}
+
+const WAITS_FOR_HOLDER: ReadonlySet<Reason> = new Set([
+  "stuck",
+  "in_doubt",
+  "spent_elsewhere",
+  "holder_away",
+])
 
 /** The server rejects the client or the request. It may accept them the next time. */
 const REFUSED: ReadonlySet<Reason> = new Set([
@@ -217,7 +262,9 @@ function precautionsFor(status: AdviceStatus, circumstances: Circumstances): rea
 }
 
 function precautionsWithStorage(status: AdviceStatus, isInviting: boolean): readonly Precaution[] {
-  const problem = storageProblemOf(status)
+  // The object is encrypted for a new device only from the next write on.
+  const isTooNew = status.storageWitness === "unreadable" && isThirdDevice(status)
+  const problem = isTooNew ? null : storageProblemOf(status)
   const peers = otherDevices(status).filter(isFull)
   const voters = peers.filter(isVoter)
   const isComplete = hasVotingStorage(status)
@@ -267,7 +314,8 @@ function isSoleVoterRestored({ members }: AdviceStatus): boolean {
 }
 
 /** The devices that may have the newer token. Opening one that is connected would not help. */
-function absentHolders(status: AdviceStatus): readonly string[] {
-  const { suspects } = status
-  return namesOf(otherDevices(status).filter((one) => !one.connected && suspects.includes(one.id)))
+function absentHolders({ members, suspects }: AdviceStatus): readonly string[] {
+  return namesOf(
+    members.filter(({ connected, id, self }) => !self && !connected && suspects.includes(id)),
+  )
 }

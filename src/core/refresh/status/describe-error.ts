@@ -11,8 +11,8 @@ import {
   isQuorateError,
   type QuorateError,
 } from "../../base/errors.ts"
-import { describeStage, causeInSentence, reasonOf, type StageDescription } from "./describe.ts"
-import { type OwnTexts, type Reason, stageTexts } from "./texts.ts"
+import { describePageStage, causeInSentence, reasonOf, type StageDescription } from "./describe.ts"
+import { type OwnTexts, type Reason, pageTexts } from "./texts.ts"
 
 /** The sentence for each error code. Null if the title says enough. */
 const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
@@ -75,12 +75,12 @@ const ERRORS_WHILE_WAITING: ReadonlySet<ErrorCode> = new Set(["TIMEOUT", "NO_VAL
  */
 export function describeError(error: unknown, own: OwnTexts = {}): StageDescription {
   const known = isQuorateError(error) ? error : null
-  const texts = stageTexts("en", own)
+  const texts = pageTexts("en", own)
   const { statusCause } = known ?? {}
   if (known !== null && statusCause !== undefined) {
     const isOver = known.kind === "login" || known.code === "NOT_A_MEMBER"
     const stage = isOver ? "relogin" : "connecting"
-    const why = describeStage({ stage, cause: statusCause, suspects: [], members: [] }, own)
+    const why = describePageStage({ stage, cause: statusCause, suspects: [], members: [] }, own)
     return isOver || ERRORS_WHILE_WAITING.has(known.code)
       ? why
       : { ...why, title: texts.titles.failed }

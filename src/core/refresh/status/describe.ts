@@ -7,9 +7,15 @@
 
 import { sanitizeLine } from "../../base/errors.ts"
 import type { Advice, Precaution, StageStatus } from "./advice-types.ts"
-import { advise, advisesStandbyLogin } from "./advice.ts"
+import { advise, advisePage, advisesStandbyLogin } from "./advice.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
-import { type AllStageTexts, type OwnTexts, stageTexts } from "./texts.ts"
+import {
+  type AllStageTexts,
+  type OwnTexts,
+  type PageTexts,
+  pageTexts,
+  stageTexts,
+} from "./texts.ts"
 
 export type { StageStatus }
 export { reasonOf } from "./reason.ts"
@@ -55,6 +61,33 @@ export interface StageDescription {
 export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDescription {
   const texts = stageTexts("en", own)
   const advice = advise(status)
+  const banner = bannerOf(status, advice, texts)
+  if (banner.button !== undefined) return banner
+  const {
+    precautions: [first],
+    storageProblem,
+  } = advice
+  return {
+    ...banner,
+    ...(storageProblem !== null && {
+      detail: storageDetail(status, storageProblem, texts),
+      action: showsAction(status) ? storageAction(storageProblem, texts) : null,
+    }),
+    ...(first !== undefined && {
+      advice: { ...banner.advice, text: describePrecaution(status, first, texts) },
+    }),
+  }
+}
+
+/**
+ * Describes a gateway's stage and its cause for the user of a web page. It says when the storage
+ * witness can't be used, but leaves its setup and repair to the status on the gateway's device.
+ */
+export function describePageStage(status: StageStatus, own: OwnTexts = {}): StageDescription {
+  return bannerOf(status, advisePage(status), pageTexts("en", own))
+}
+
+function bannerOf(status: StageStatus, advice: Advice, texts: PageTexts): StageDescription {
   const detail = detailOf(status, advice, texts)
   if (status.standby === "needed" && advisesStandbyLogin(advice).now) {
     const holders = devicesOf(advice, "open-holder")
@@ -68,7 +101,7 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
       warning: standbyWarningOf(status, texts),
     }
   }
-  const silent = status.stage !== "connecting" && status.stage !== "relogin"
+  const silent = isSilent(status)
   const isEnding = silent && status.stopsAt !== undefined
   const title = isEnding
     ? fill(texts.titles.ending, { time: timeText(status) })
@@ -77,9 +110,17 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
     silent,
     title,
     detail,
-    action: silent && !isEnding ? null : actionOf(status, advice, texts),
-    ...precautionOf(status, advice, texts),
+    action: showsAction(status) ? actionOf(status, advice, texts) : null,
+    ...fallbackOf(status, advice, texts),
   }
+}
+
+function isSilent({ stage }: StageStatus): boolean {
+  return stage !== "connecting" && stage !== "relogin"
+}
+
+function showsAction(status: StageStatus): boolean {
+  return !isSilent(status) || status.stopsAt !== undefined
 }
 
 function titleOf({ stage }: StageStatus, advice: Advice): keyof AllStageTexts["titles"] {
@@ -90,17 +131,15 @@ function titleOf({ stage }: StageStatus, advice: Advice): keyof AllStageTexts["t
   return devicesOf(advice, "open-holder").length > 0 ? "stuck" : stage
 }
 
-function detailOf(status: StageStatus, advice: Advice, texts: AllStageTexts): string | null {
-  const { reason, storageProblem } = advice
-  if (storageProblem !== null) return storageDetail(status, storageProblem, texts)
+function detailOf(status: StageStatus, advice: Advice, texts: PageTexts): string | null {
+  const { reason } = advice
   const why = status.copied === true && (reason ?? "removed") === "removed" ? "copied" : reason
   return why === null ? null : fill(texts.details[why], placeholdersOf(status, advice, texts))
 }
 
 /** A banner has room for one step. */
-function actionOf(status: StageStatus, advice: Advice, texts: AllStageTexts): string | null {
-  const { reason, steps, storageProblem } = advice
-  if (storageProblem !== null) return storageAction(storageProblem, texts)
+function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string | null {
+  const { reason, steps } = advice
   const [first] = steps
   const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0
   const usual = reason === null ? null : texts.actions[reason]
@@ -119,17 +158,16 @@ function storageAction(problem: string, texts: AllStageTexts): string {
   return capitalized(fill(texts.storageAction, { fix }))
 }
 
-function precautionOf(
+function fallbackOf(
   status: StageStatus,
   advice: Advice,
-  texts: AllStageTexts,
+  texts: PageTexts,
 ): Pick<StageDescription, "advice"> {
   const [first] = advice.precautions
-  if (first === undefined) return {}
-  const text = describePrecaution(status, first, texts)
-  return advisesStandbyLogin(advice).inAdvance
-    ? { advice: { text, button: "standby-login", warning: standbyWarningOf(status, texts) } }
-    : { advice: { text } }
+  if (first?.type !== "add-fallback") return {}
+  if (!first.allowsStandby) return { advice: { text: texts.witnessAdvice } }
+  const warning = standbyWarningOf(status, texts)
+  return { advice: { text: texts.standbyAdvice, button: "standby-login", warning } }
 }
 
 /** Returns whole sentences, which name no command. */
@@ -154,7 +192,7 @@ export function describePrecaution(
 /** Returns what the user should know before a standby login is created. */
 export function standbyWarningOf(
   { standbyRisk }: Pick<StageStatus, "standbyRisk">,
-  texts: AllStageTexts = stageTexts(),
+  texts: PageTexts = pageTexts(),
 ): string {
   if (standbyRisk === "suspected") return texts.suspectedWarning
   return standbyRisk === "limit" ? texts.limitWarning : texts.standbyWarning
@@ -167,7 +205,7 @@ function fill(text: string, values: Placeholders): string {
   return text.replaceAll(/\{(\w+)\}/g, (whole, name: string) => sanitizeLine(values[name] ?? whole))
 }
 
-function placeholdersOf(status: StageStatus, advice: Advice, texts: AllStageTexts): Placeholders {
+function placeholdersOf(status: StageStatus, advice: Advice, texts: PageTexts): Placeholders {
   const { cause, members, outdated = [] } = status
   const holders = devicesOf(advice, "open-holder")
   const devices =
@@ -184,7 +222,7 @@ function devicesOf({ steps }: Advice, type: "log-in" | "open-holder"): readonly 
 }
 
 /** Names the voters that would restore the quorum: any one of them, or as many as are missing. */
-function devicesForQuorum({ members }: StageStatus, texts: AllStageTexts): string {
+function devicesForQuorum({ members }: StageStatus, texts: PageTexts): string {
   const voters = members.filter(({ role = "voter" }) => role === "voter")
   const unreachable = voters.filter(({ connected, self }) => !connected && !self)
   const missing = Math.floor(voters.length / 2) + 1 - (voters.length - unreachable.length)

@@ -199,6 +199,12 @@ export const EN = {
     "This device gets no new tokens while it can't reach your other devices. A storage witness, such as a private git repository, prevents that. So does a standby login.",
   witnessAdvice:
     "This device gets no new tokens while it can't reach your other devices. A witness, in a private git repository or on an always-on machine, prevents that; a standby login could log them out.",
+  or: " or ",
+  and: " and ",
+}
+
+/** What is said about a storage witness on its own device. Web pages don't load this. */
+export const EN_SETUP = {
   /** The other things to do in advance. */
   precautions: {
     invite: "The storage witness has no effect until a second device has joined.",
@@ -217,6 +223,4 @@ export const EN = {
   storageDetail: "this device can't use the storage witness: {cause}",
   storageAction: "{fix}.",
   fullStop: ". ",
-  or: " or ",
-  and: " and ",
 }

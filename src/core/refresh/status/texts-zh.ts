@@ -1,7 +1,7 @@
 /** The Chinese texts for stages and causes. */
 
 import { STORAGE_ZH } from "./storage-texts.ts"
-import type { EN } from "./texts-en.ts"
+import type { EN, EN_SETUP } from "./texts-en.ts"
 
 export const ZH_HANS: typeof EN = {
   titles: {
@@ -179,6 +179,11 @@ export const ZH_HANS: typeof EN = {
     "此设备无法连接其他设备时将得不到新令牌。存储见证节点（例如私有 git 仓库）可以避免这种情况，备用登录也可以。",
   witnessAdvice:
     "此设备无法连接其他设备时将得不到新令牌。见证节点（位于私有 git 仓库中或始终在线的设备上）可以避免这种情况；备用登录可能使其他设备退出登录。",
+  or: " 或 ",
+  and: " 和 ",
+}
+
+export const ZH_HANS_SETUP: typeof EN_SETUP = {
   precautions: {
     invite: "第二台设备加入后，存储见证节点才会起作用。",
     "finish-setup":
@@ -193,6 +198,4 @@ export const ZH_HANS: typeof EN = {
   storageDetail: "此设备无法使用存储见证节点：{cause}",
   storageAction: "{fix}。",
   fullStop: "。",
-  or: " 或 ",
-  and: " 和 ",
 }

@@ -5,8 +5,8 @@
 
 import type { Stage } from "./status.ts"
 import type { StorageTexts } from "./storage-texts.ts"
-import { EN } from "./texts-en.ts"
-import { ZH_HANS } from "./texts-zh.ts"
+import { EN, EN_SETUP } from "./texts-en.ts"
+import { ZH_HANS, ZH_HANS_SETUP } from "./texts-zh.ts"
 
 /** The keys of the texts that explain a cause. */
 export type Reason = keyof (typeof EN)["details"]
@@ -44,7 +44,7 @@ export interface StageTexts {
   /** Advises a witness, because a standby login would or might revoke the shared one. */
   readonly witnessAdvice?: string
   /** The other things to do in advance, mostly to finish the setup of a storage witness. */
-  readonly precautions?: Readonly<(typeof EN)["precautions"]>
+  readonly precautions?: Readonly<(typeof EN_SETUP)["precautions"]>
   /** The cause and the fix of each problem of the storage witness. */
   readonly storageProblems?: StorageTexts
   /** Replaces the detail if the storage witness can't be used. `{cause}` is from `storageProblems`. */
@@ -64,6 +64,9 @@ export type AllStageTexts = Required<StageTexts> & {
   readonly titles: Required<StageTexts["titles"]>
 }
 
+/** The texts that a web page shows. It has no storage witness to set up or repair. */
+export type PageTexts = Omit<AllStageTexts, keyof typeof EN_SETUP>
+
 /** An application's replacements for the built-in texts. */
 export type OwnTexts = {
   readonly [K in keyof StageTexts]?: AllStageTexts[K] extends string
@@ -75,17 +78,30 @@ export type OwnTexts = {
 export type Language = "en" | "zh-Hans"
 
 const TEXTS: Readonly<Record<Language, typeof EN>> = { en: EN, "zh-Hans": ZH_HANS }
+const SETUP: Readonly<Record<Language, typeof EN_SETUP>> = {
+  en: EN_SETUP,
+  "zh-Hans": ZH_HANS_SETUP,
+}
 
 /** Returns the texts of a language, with the application's replacements applied. */
 export function stageTexts(language: Language = "en", own: OwnTexts = {}): AllStageTexts {
+  const setup = SETUP[language]
+  return {
+    ...setup,
+    ...pageTexts(language, own),
+    precautions: { ...setup.precautions, ...own.precautions },
+    storageProblems: { ...setup.storageProblems, ...own.storageProblems },
+  }
+}
+
+/** Returns a web page's texts in a language, with the application's replacements applied. */
+export function pageTexts(language: Language = "en", own: OwnTexts = {}): PageTexts {
   const texts = TEXTS[language]
   const noActions = Object.keys(texts.details).map((reason) => [reason, null])
   return {
     ...texts,
     ...own,
     titles: { ...texts.titles, ...own.titles },
-    precautions: { ...texts.precautions, ...own.precautions },
-    storageProblems: { ...texts.storageProblems, ...own.storageProblems },
     details: { ...texts.details, ...own.details },
     actions: { ...Object.fromEntries(noActions), ...texts.actions, ...own.actions },
   }

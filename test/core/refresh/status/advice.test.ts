@@ -10,7 +10,7 @@ import type {
   Step,
 } from "../../../../src/core/refresh/status/advice-types.ts"
 import { advise } from "../../../../src/core/refresh/status/advice.ts"
-import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
+import { describePageStage, describeStage } from "../../../../src/core/refresh/status/describe.ts"
 import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
 
 type Changes = Partial<AdviceStatus> & Circumstances
@@ -117,4 +117,25 @@ describe.each(TABLE)("%s", (_, { isInviting, lacksFallback, ...changes }, steps,
       /[{}]|quorum|leader|voter|learner/,
     )
   })
+
+  test("gets the same banner in a web page, except for the details of the storage", () => {
+    const { quorum: _quorum, inDoubtSince: _since, ...inPage } = status
+    const { advice: _advice, ...banner } = describeStage(inPage)
+    const withoutQuorum = { detail: stageTexts().details.no_quorum, action: expect.any(String) }
+
+    expect(describePageStage(inPage)).toMatchObject({
+      ...banner,
+      ...(advise(inPage).storageProblem !== null && withoutQuorum),
+    })
+  })
 })
+
+test.each(["standby-login", "witness"])(
+  "a web page shows the advised fallback %s",
+  (fallbackAdvice) => {
+    const status = { ...READY, members: [], ...members("laptop desk"), fallbackAdvice }
+
+    expect(describePageStage(status).advice).toBeDefined()
+    expect(describePageStage(status)).toEqual(describeStage(status))
+  },
+)
