@@ -168,7 +168,7 @@ test("of several refresh workers that claim one attempt at once exactly one may 
     child(`
       import { sqliteJournal } from ${moduleUrl("src/io/storage/sqlite-journal.ts")}
       const journal = sqliteJournal(${file})
-      console.log(journal.claim({ epoch: 1, generation: 1, parent: "p", turn: 1, attempt: 1 }))
+      console.log(journal.claim({ epoch: 1, generation: 1, parent: "p", lock: 1, attempt: 1 }))
     `),
   )
 
