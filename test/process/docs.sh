@@ -83,6 +83,8 @@ case ${0##*/} in
       *) genuine npm "$@" ;;
     esac
     ;;
+  # The gate, which runs this test.
+  run) test -x "$ROOT/.ci/run" ;;
   npx)
     # The file comes last.
     for word in "$@"; do file=$word; done
@@ -136,7 +138,11 @@ case ${0##*/} in
         if [ -s "$WORLD/joined" ]; then QUORATE_PROFILE=$(cat "$WORLD/joined"); export QUORATE_PROFILE; fi
         stay started "$@"
         ;;
-      "gateway secret") real "$@" ;;
+      "gateway secret")
+        # The reader has given that client its secret earlier.
+        case "$*" in *--revoke) real gateway secret "$3" >/dev/null ;; esac
+        real "$@"
+        ;;
       "gateway "*)
         end_others
         case "$*" in *--listen*) ;; *) set -- "$@" --listen "127.0.0.1:$PORT" ;; esac

@@ -96,6 +96,8 @@ test.for(PAGES_WITH_COMMANDS)("the commands in %s work as described", async (pat
   const [home, bin] = [join(one.directory, "home"), join(one.directory, "bin")]
   for (const directory of [home, bin]) mkdirSync(directory, { mode: 0o700 })
   for (const name of NAMES) symlinkSync(join(import.meta.dirname, "docs.sh"), join(bin, name))
+  mkdirSync(join(one.directory, ".ci"))
+  symlinkSync(join(import.meta.dirname, "docs.sh"), join(one.directory, ".ci/run"))
   // A user would start the gateway some time before the next command. So curl repeats its first
   // requests.
   const patient = "retry = 20\nretry-delay = 1\nretry-connrefused\nfail\nsilent\nshow-error\n"
