@@ -53,7 +53,7 @@ test("`status` and `members` print exactly the documented JSON keys, with times 
     expect(Math.abs(Number(status.value[key]) - Date.now() / 1_000)).toBeLessThan(400)
   }
   const [member] = members.value["members"] as readonly Record<string, unknown>[]
-  expect(Object.keys(members.value)).toEqual(["leader", "members"])
+  expect(Object.keys(members.value)).toEqual(["leader", "members", "gateway_clients"])
   expect(Object.keys(member ?? {})).toEqual(MEMBER_KEYS)
   expect(member).toMatchObject({ role: "voter", connected: true, generation: 1, self: true })
   expect(member?.["id"]).toBe(status.value["leader"])
