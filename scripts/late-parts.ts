@@ -3,8 +3,8 @@
  *
  * A program that was started before an update asks the new package for these files. So a released
  * name stays, and if a module moves, only its path changes. If that program couldn't use today's
- * module, the module gets a new name. The old name then belongs to an adapter in a `compat` folder,
- * or is dropped, so that the program asks for a restart.
+ * module, the module gets a new name. The old name then belongs to a module in a `compat` folder,
+ * which adapts today's module or asks for a restart.
  */
 export const LATE_PARTS: Readonly<Record<string, string>> = {
   "cli-commands-adopt": "packages/cli/src/commands/gateway/adopt.ts",
@@ -70,7 +70,7 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "session-process-host": "src/session/process/primary.ts",
   "session-process-open-profile": "src/session/process/open-profile.ts",
   "session-process-warm-up": "src/session/process/warm-up.ts",
-  // This part reads the member's own state, whose fields had other names in 0.7.0.
+  "session-process-witness-storage": "src/session/process/compat/released-witness-storage.ts",
   "session-process-witness-storage-2": "src/session/process/witness-storage.ts",
   "session-profile-inspect": "src/session/profile/inspect.ts",
   "session-standby-standby-profiles": "src/session/standby/standby-profiles.ts",
