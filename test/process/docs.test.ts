@@ -6,7 +6,7 @@
  * registry that does not have `quorate`.
  */
 
-import { execFile, spawn } from "node:child_process"
+import { execFile, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import {
   chmodSync,
@@ -273,4 +273,74 @@ test("the quickstart forms a cluster of three, which refreshes after one member 
   const lines = stdout.trim().split("\n")
   expect(lines.at(-1)).toMatch(/^[\w-]{20,}$/)
   expect(lines.filter((line) => line === lines.at(-1))).toHaveLength(2)
+})
+
+const TUTORIAL = "docs/getting-started/two-computers.md"
+
+/** The commands in a page's transcripts, each with its device and the output that follows it. */
+function transcriptOf(path: string) {
+  return blocks("console", [path])
+    .flatMap(({ text }) => text.split(/^(?=\w+\$ )/m))
+    .map((step) => {
+      const [line = "", ...shown] = step.trim().split("\n")
+      const [device = "", command = ""] = line.replace(/ +#.*/, "").split("$ quorate ")
+      return { device, command, shown }
+    })
+}
+
+test("the tutorial gives the laptop a new token while the desktop is off", async () => {
+  const one = await lab({ secondLogin: "single-grant" })
+  const [bin, storage] = [join(one.directory, "bin"), join(one.directory, "quorate.git")]
+  execFileSync("git", ["init", "--quiet", "--bare", storage])
+  // With only git in the PATH, `up` finds no service manager.
+  mkdirSync(bin)
+  const git = execFileSync("sh", ["-c", "command -v git"], { encoding: "utf8" })
+  symlinkSync(git.trim(), join(bin, "git"))
+  const person = join(import.meta.dirname, "cli/browser.ts")
+  const browser = `#!/bin/sh\nexec '${process.execPath}' '${person}' "$1"\n`
+  const desktop = { BROWSER: one.file("browser", browser, 0o700), DISPLAY: ":0" }
+  one.environment = { ...desktop, PATH: bin, HOME: one.directory, SSH_CONNECTION: "", SSH_TTY: "" }
+  one.hasOwnProcesses = true
+  let ticket = ""
+  const run = (device: string, ...args: string[]) =>
+    one.runWithInput(ticket, ...args, "--profile", join(one.directory, device))
+  for (const device of ["desk", "laptop"])
+    onTestFinished(async () => void (await run(device, "down")))
+  const unwrapped = (text: string) => text.replaceAll(/\s+/g, " ")
+
+  const steps = transcriptOf(TUTORIAL)
+  for (const { device, command, shown } of steps) {
+    const args = withTestPlaces(command, one, 0, "")
+      .replace(/git@\S+/, storage)
+      .split(" ")
+    if (command === "up") args.push("-")
+    if (args[0] === "up") args.push("--name", device, "--listen", "127.0.0.1:0")
+    // The laptop has the log long before a reader has typed the next command.
+    if (device === "laptop" && args[0] === "witness") {
+      const status = async () => (await run(device, "status", "--json")).stdout
+      await expect.poll(status).toContain('"storage_witness":"not_configured"')
+    }
+
+    const { code, stderr, stdout } = await run(device, ...args)
+
+    expect(code, `${device}$ quorate ${command}\n${stderr}`).toBe(0)
+    // Tickets and tokens are shortened on the page.
+    for (const line of shown)
+      expect.soft(unwrapped(stdout + stderr)).toContain(unwrapped(line.replace(/\S{8}\.\.\.$/, "")))
+    if (command === "invite") ticket = stdout
+  }
+
+  expect(steps.slice(-2)).toMatchObject([
+    { device: "desk", command: "down" },
+    { device: "laptop", command: "token --force" },
+  ])
+  expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
+
+test("the README's commands are those of the tutorial", () => {
+  const [readme = [], tutorial = []] = ["README.md", TUTORIAL].map((path) =>
+    transcriptOf(path).map(({ device, command }) => `${device}: ${command}`),
+  )
+
+  expect(readme).toEqual([...tutorial.slice(0, 5), "laptop: token"])
 })

@@ -1,14 +1,14 @@
 // @module-tag long
 
-/** Runs the two programs of the README as they are printed, with this test's server. */
+/** Runs the README's program as it is printed, with this test's server and repository. */
 
-import { execFile } from "node:child_process"
+import { execFile, execFileSync } from "node:child_process"
 import { symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { promisify } from "node:util"
 
-import { expect, onTestFinished, test, vi } from "vitest"
+import { expect, onTestFinished, test } from "vitest"
 
 import { stageTexts } from "../../src/index.ts"
 import { blocks, ROOT } from "../helpers/docs.ts"
@@ -40,45 +40,39 @@ function device(program: string) {
   return { profile: join(place, "login"), run }
 }
 
-test("the README's programs exit, and survive a second run, an offline start and a device that is off", async () => {
+test("the README's program pairs two devices, and each then works while the other is off", async () => {
   const as = await server({ accessTokenTtlSeconds: 3_600 })
-  const [first, second] = blocks("ts", ["README.md"]).map(({ text }) =>
-    device(
-      text
-        .replaceAll(/https:\/\/(?:login|api)\.example\.com/g, as.issuer)
-        .replace("my-app", as.clientId),
-    ),
-  )
-  if (first === undefined || second === undefined) throw new Error("the README has two programs")
-  const hasToken = { stdout: expect.stringMatching(/^The token expires at \S+\n$/), stderr: "" }
-  const { details } = stageTexts()
+  const storage = join(directory(), "quorate.git")
+  execFileSync("git", ["init", "--quiet", "--bare", storage])
+  const program = (blocks("ts", ["README.md"])[0]?.text ?? "")
+    .replaceAll(/https:\/\/(?:login|api)\.example\.com/g, as.issuer)
+    .replace("my-app", as.clientId)
+    .replace("git@example.com:me/quorate.git", storage)
+  const [first, second] = [device(program), device(program)]
+  const failsInOneLine = { code: 1, stderr: expect.stringMatching(/^.*ticket.*\n$/i) }
+  await expect.soft(second.run(["join"])).rejects.toMatchObject(failsInOneLine)
 
-  const inviting = first.run(["--invite"])
+  const inviting = first.run(["invite"])
   const ticket = await new Promise<string>((resolve, reject) => {
     createInterface(inviting.child.stdout ?? process.stdin).on("line", (line) => {
       if (/^[A-Z\d]{40,}$/.test(line)) resolve(line)
     })
     inviting.then(({ stdout }) => reject(new Error(stdout)), reject)
   })
-  expect(await second.run([], ticket)).toEqual(hasToken)
-  expect(await inviting).toEqual({ stdout: expect.stringMatching(/\n200\n$/), stderr: "" })
+  expect(await second.run(["join"], ticket)).toMatchObject({ stdout: "200\n" })
+  expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/\n200\n$/) })
 
-  // Each runs again while the other is off.
-  expect(await second.run([], ticket)).toEqual(hasToken)
-  expect(await first.run()).toEqual({ stdout: "200\n", stderr: "" })
+  for (const { profile, run } of [second, first]) {
+    expect(await run()).toEqual({ stdout: "200\n", stderr: "" })
+    const alone = await open({ profile })
+    const before = await alone.getToken()
+    const after = await alone.getToken({ rejected: before.accessToken })
+    expect(after.generation).toBeGreaterThan(before.generation)
+    await alone.close()
+  }
+  expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
 
-  const expired = { ...(await as.mint()), expires_in: 0 }
   await as.setOffline(true)
-  const offline = details.unreachable.replace("{code}", "ECONNREFUSED")
-  expect(await first.run()).toEqual({ stdout: `${offline}\n`, stderr: "" })
-
-  const [voter, other] = [
-    await open({ profile: first.profile }),
-    await open({ profile: second.profile }),
-  ]
-  await voter.login(expired)
-  await vi.waitFor(() => expect(other.status().epoch).toBe(2))
-  await other.close()
-  await voter.close()
-  expect(await second.run()).toEqual({ stdout: `${details.no_quorum}\n`, stderr: "" })
+  const offline = stageTexts().details.unreachable.replace("{code}", "ECONNREFUSED")
+  await expect(first.run()).rejects.toMatchObject({ code: 1, stderr: `${offline}\n` })
 })
