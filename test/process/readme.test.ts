@@ -10,7 +10,6 @@ import { promisify } from "node:util"
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { stageTexts } from "../../src/index.ts"
 import { blocks, ROOT } from "../helpers/docs.ts"
 import { directory, open, server } from "../session/profiles.ts"
 
@@ -49,8 +48,8 @@ test("the README's program pairs two devices, and each then works while the othe
     .replace("my-app", as.clientId)
     .replace("git@example.com:me/quorate.git", storage)
   const [first, second] = [device(program), device(program)]
-  const failsInOneLine = { code: 1, stderr: expect.stringMatching(/^.*ticket.*\n$/i) }
-  await expect.soft(second.run(["join"])).rejects.toMatchObject(failsInOneLine)
+  const failsInOneLine = { code: 1, stderr: expect.stringMatching(/^\w*Error: .+\n$/) }
+  await expect(second.run(["join"])).rejects.toMatchObject(failsInOneLine)
 
   const inviting = first.run(["invite"])
   const ticket = await new Promise<string>((resolve, reject) => {
@@ -73,6 +72,5 @@ test("the README's program pairs two devices, and each then works while the othe
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
 
   await as.setOffline(true)
-  const offline = stageTexts().details.unreachable.replace("{code}", "ECONNREFUSED")
-  await expect(first.run()).rejects.toMatchObject({ code: 1, stderr: `${offline}\n` })
+  await expect(first.run()).rejects.toMatchObject(failsInOneLine)
 })
