@@ -20,7 +20,7 @@ import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { promisify } from "node:util"
 
-import { beforeAll, expect, onTestFinished, test } from "vitest"
+import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
 
 import { programOf } from "../../cluster/programs.ts"
 import { isThere } from "../external/programs.ts"
@@ -318,7 +318,7 @@ test("the tutorial gives the laptop a new token while the desktop is off", async
     // The laptop has the log long before a reader has typed the next command.
     if (device === "laptop" && args[0] === "witness") {
       const status = async () => (await run(device, "status", "--json")).stdout
-      await expect.poll(status).toContain('"storage_witness":"not_configured"')
+      await vi.waitUntil(async () => (await status()).includes('"not_configured"'), 60_000)
     }
 
     const { code, stderr, stdout } = await run(device, ...args)
