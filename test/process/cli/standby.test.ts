@@ -50,6 +50,18 @@ test("`login --standby` takes no imported tokens, and at a terminal it can be de
   })
 })
 
+test("redirecting an output doesn't confirm `login --standby`", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  const declining = Object.assign([() => "n"], { redirected: "stdout" as const })
+
+  expect(await one.startHere(declining, "login", "--standby").ended).toMatchObject({ code: 6 })
+  expect(await one.startHere(redirecting("stderr"), "login", "--standby").ended).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("without redirecting stderr"),
+  })
+})
+
 test("`reset` leaves nothing of a standby login", async () => {
   const one = await lab()
   one.environment = { DISPLAY: "", WAYLAND_DISPLAY: "" }

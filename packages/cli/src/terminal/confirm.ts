@@ -23,6 +23,14 @@ export function isInteractive({ stderr, stdin }: Terminal = process): boolean {
 }
 
 /**
+ * True if no user is there to confirm anything. A redirected output doesn't count, because it must
+ * not turn a question into a yes.
+ */
+export function isUnattended({ stdin }: Terminal = process): boolean {
+  return stdin.isTTY !== true
+}
+
+/**
  * True if the user may be asked a question that the command doesn't need. False with `--json`, and
  * if any stream is redirected, because a script or the next command of a pipe may be running.
  */
@@ -40,7 +48,7 @@ export async function confirmed(
   /** Whether Enter alone means yes. Only for things that are easy to undo. */
   isUsual = false,
 ): Promise<boolean> {
-  if (!isInteractive(terminal)) {
+  if (isUnattended(terminal)) {
     throw cliUsageError(
       `--yes is needed, because there is no interactive terminal. ${question.split("\n")[0] ?? ""}`,
       HINT,
@@ -145,6 +153,7 @@ async function asked(
   if (stdin.isTTY === true && stderr.isTTY !== true)
     throw cliUsageError(
       `a question needs an interactive terminal: ${question.split("\n")[0] ?? ""}`,
+      "repeat the command without redirecting stderr",
     )
   const prompt = `${wrapTerminalText(question, stderr.columns || COLUMNS)} `
   const lines = createInterface(

@@ -5,7 +5,7 @@ import { advise, advisesStandbyLogin, afterWaiting } from "#admin/advice"
 import { standbyWarningOf } from "#api/describe"
 import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
-import { canAsk, confirmed } from "../../terminal/confirm.ts"
+import { canAsk, confirmed, isUnattended } from "../../terminal/confirm.ts"
 import { withSession } from "../../with-session.ts"
 
 export const STANDBY_CREATED =
@@ -38,7 +38,7 @@ export async function agreeToStandby(context: Context): Promise<void> {
   const explanation = explainWithAlternative(
     await withSession(context, async (one) => one.status()),
   )
-  if (!canAsk(output)) return output.note(explanation)
+  if (output.json || isUnattended()) return output.note(explanation)
   if (!(await confirmed(`${explanation}\nCreate a standby login?`, signal)))
     throw refusedError("DECLINED", "nothing was changed")
 }

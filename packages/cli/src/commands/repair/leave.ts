@@ -7,7 +7,7 @@ import type { MemberStatus } from "#api/types"
 import {
   type RequireConfirmation,
   runWithConfirmation,
-  isInteractive,
+  isUnattended,
 } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import {
@@ -21,7 +21,7 @@ import { quotedNames } from "#base/errors"
 export async function leave(context: Context): Promise<void> {
   const { output, profile, signal } = context
   requireProfile(profile)
-  await runWithConfirmation(context, !isInteractive(), (agree) =>
+  await runWithConfirmation(context, isUnattended(), (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
       const status = session.status()

@@ -17,7 +17,7 @@ import { fingerprint, isStorageWitness, publicKeyFromMemberId } from "#admin/mem
 import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
-import { canAsk, runWithConfirmation, isInteractive } from "../../terminal/confirm.ts"
+import { canAsk, runWithConfirmation, isUnattended } from "../../terminal/confirm.ts"
 import { pendingRevocationText } from "../../terminal/status-text.ts"
 import { capitalized, timeOfDayText, linesText } from "../../terminal/text.ts"
 import { nextRefreshText } from "../../terminal/waiting.ts"
@@ -67,7 +67,7 @@ export async function remove(
   const { output, profile, signal } = context
   requireProfile(profile)
   // After a theft there is no time for a question.
-  const mayNotAsk = compromised || !isInteractive()
+  const mayNotAsk = compromised || isUnattended()
   const done = await runWithConfirmation(context, mayNotAsk, (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
