@@ -102,21 +102,34 @@ export async function setUpWitnessStorage(
   const device = new WitnessRunnerView(member)
   device.throwUnlessReady()
   const isNewUrl = url !== savedUrl(context, atRest)
-  const closing = new AbortController()
-  // New keys replace the saved ones only if they work by themselves.
-  const candidates = keys === undefined ? knownKeys(url, context, atRest) : () => [keys]
-  const { object, probe } = objectsAt(url, candidates, context, closing.signal)
-  try {
-    if (isNewUrl) throwIfSynced(url)
-    await verifyCompareAndSwap(probe)
-    if (isNewUrl && device.hasVotingWitness && (await object.read()) === null) throw elsewhere()
-  } catch (error) {
-    throw error instanceof StorageError ? publicError(error) : error
-  } finally {
-    closing.abort()
+  const check = async (candidates: () => readonly BucketKeys[]): Promise<void> => {
+    const closing = new AbortController()
+    const { object, probe } = objectsAt(url, candidates, context, closing.signal)
+    try {
+      if (isNewUrl) throwIfSynced(url)
+      await verifyCompareAndSwap(probe)
+      if (isNewUrl && device.hasVotingWitness && (await object.read()) === null) throw elsewhere()
+    } finally {
+      closing.abort()
+    }
   }
+  let newKeys = keys
+  // New keys replace the saved ones only if they work by themselves.
+  await check(keys === undefined ? knownKeys(url, context, atRest) : () => [keys])
+    .catch((error: unknown) => {
+      // The caller's keys may be for another account, while the member's own keys work.
+      const own = environmentKeys()
+      const isDenied = error instanceof StorageError && error.problem === "denied"
+      if (!isDenied || keys === undefined || own === null || isDeepStrictEqual(own, keys))
+        throw error
+      newKeys = undefined
+      return check(() => [own])
+    })
+    .catch((error: unknown) => {
+      throw error instanceof StorageError ? publicError(error) : error
+    })
   writeNote(context.storage, { mayAdd: true, ...(isNewUrl && { isNewUrl }) })
-  if (isNewUrl || keys !== undefined) saveKeys({ url, keys }, context, atRest)
+  if (isNewUrl || newKeys !== undefined) saveKeys({ url, keys: newKeys }, context, atRest)
   saveUrl(url, context, atRest)
 }
 
