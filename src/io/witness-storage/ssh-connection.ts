@@ -1,7 +1,8 @@
 /**
  * Gives the calls of one refresh an SSH connection of their own (`ControlMaster` in ssh_config(5)).
  * That saves all handshakes but the first. A connection that the user's configuration shares is
- * never used: after a sleep it is dead, and every retry would wait for it again.
+ * avoided: after a sleep it is dead, and every retry would wait for it again. It is used only if a
+ * new connection is denied, for example because that needs a second factor.
  */
 
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
@@ -18,6 +19,8 @@ import { SCRATCH_PREFIX } from "./scratch-repository.ts"
 const PERSIST_S = 5
 /** The first word of a command that starts OpenSSH. git recognizes it by that name too. */
 const OPENSSH = /^\s*(?:(?:[^\s'"=]*\/)?ssh|'(?:[^']*\/)?ssh'|"(?:[^"]*\/)?ssh")(?=\s|$)/
+/** An option with which the user's command chooses a shared connection itself. */
+const OWN_SOCKET = /ControlPath/i
 /**
  * A temporary folder that needs no quoting, and leaves room for the socket. Its path may have 103
  * bytes on macOS, of which this file takes 27, and ssh 58.
@@ -29,10 +32,12 @@ export class SshConnection {
   #folder: string | null = null
   /** By the wall clock, because the monotonic one stops while the machine sleeps. */
   #usedAtMs = -Infinity
+  /** True while the user's unchanged command works where a new connection was denied. */
+  #needsUserConnection = false
 
   /**
-   * Makes one call. The user's own SSH command keeps its options. If it doesn't start OpenSSH, it
-   * stays as it is.
+   * Makes one call. The user's own SSH command keeps its options. If it doesn't start OpenSSH, or
+   * names a `ControlPath`, it stays as it is.
    *
    * @param configured git's setting `core.sshCommand`, or an empty string.
    * @param call gets the environment for git.
@@ -46,7 +51,31 @@ export class SshConnection {
     if (process.platform === "win32") return call(env)
     // The order is git's own.
     const command = env["GIT_SSH_COMMAND"] || configured || shellWord(env["GIT_SSH"] || "ssh")
-    if (!OPENSSH.test(command)) return call(env).catch(mentionSharing)
+    if (!OPENSSH.test(command) || OWN_SOCKET.test(command)) return call(env).catch(mentionSharing)
+    let denial: StorageError | null = null
+    if (!this.#needsUserConnection) {
+      try {
+        return await this.#callWithOwnConnection(env, command, call)
+      } catch (error) {
+        if (!isDenial(error)) throw error
+        denial = error
+      }
+    }
+    try {
+      const result = await call(env)
+      this.#needsUserConnection = true
+      return result
+    } catch (error) {
+      this.#needsUserConnection = false
+      return mentionSharing(isDenial(error) ? (denial ?? error) : error)
+    }
+  }
+
+  async #callWithOwnConnection<T>(
+    env: NodeJS.ProcessEnv,
+    command: string,
+    call: (env: NodeJS.ProcessEnv) => Promise<T>,
+  ): Promise<T> {
     if (Math.abs(Date.now() - this.#usedAtMs) >= 1_000 * PERSIST_S) this.abandon()
     try {
       // Of two values for an option, ssh takes the first.
@@ -86,6 +115,10 @@ export class SshConnection {
       `-o ServerAliveInterval=${PERSIST_S}`,
     ].join(" ")
   }
+}
+
+function isDenial(error: unknown): error is StorageError {
+  return error instanceof StorageError && error.problem === "denied"
 }
 
 function mentionSharing(error: unknown): never {

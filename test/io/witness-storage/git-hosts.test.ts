@@ -93,12 +93,34 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
 test.runIf(isPosix)("a retry doesn't use the connection of a call that has failed", async () => {
   const folder = home()
   const ssh = program(folder, "ssh", `printf '%s\\n' "$@" | grep ControlPath >&2; exit 1`)
-  const GIT_SSH_COMMAND = `${ssh} -o ControlPath=own`
-  const { storage } = open("git@localhost:private.git", folder, { GIT_SSH_COMMAND })
+  const { storage } = open("git@localhost:private.git", folder, { GIT_SSH_COMMAND: ssh })
   const printed = (): Promise<unknown> => storage.read().catch(({ detail }) => detail)
   const first = await printed()
-  expect(first).toMatch(/^ControlPath=\S+ ControlPath=own$/)
+  expect(first).toMatch(/^ControlPath=\S+$/)
   expect(await printed()).not.toBe(first)
+})
+
+test.runIf(isPosix)("an SSH command that names a ControlPath stays as it is", async () => {
+  const folder = home()
+  const ssh = program(folder, "ssh", `printf '%s\\n' "$@" | grep Control >&2; exit 1`)
+  const GIT_SSH_COMMAND = `${ssh} -o ControlPath=own`
+  const read = open("git@localhost:private.git", folder, { GIT_SSH_COMMAND }).storage.read()
+  await expect(read).rejects.toMatchObject({ detail: "ControlPath=own" })
+})
+
+test.runIf(isPosix)("the user's shared connection is used if a new one is denied", async () => {
+  const folder = home()
+  const [path, denials] = [join(folder, "private.git"), join(folder, "denials")]
+  execFileSync("git", ["init", "--quiet", "--bare", path])
+  const deny = `echo 'Permission denied (keyboard-interactive).' | tee -a ${denials} >&2; exit 255`
+  const script = `case "$*" in *ControlPath*) ${deny};; esac\nfor last; do :; done\nsh -c "$last"`
+  const GIT_SSH_COMMAND = program(folder, "ssh", script)
+  const { storage } = open(`git@localhost:${path}`, folder, { GIT_SSH_COMMAND })
+
+  expect(await storage.read()).toBeNull()
+  expect(await storage.swap(null, randomBytes(8))).not.toBeNull()
+  // A host may lock an account after repeated failures.
+  expect(readFileSync(denials, "utf8").match(/denied/g)).toHaveLength(1)
 })
 
 test.runIf(isPosix)("an SSH command that isn't OpenSSH gets no options of OpenSSH", async () => {
