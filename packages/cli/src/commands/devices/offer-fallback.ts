@@ -3,7 +3,7 @@
  * has done its own work by then, so a failure here doesn't fail it.
  */
 
-import { isQuorateError } from "#base/errors"
+import { isQuorateError, type QuorateError } from "#base/errors"
 import { advise, advisesStandbyLogin } from "#admin/advice"
 import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
@@ -53,12 +53,14 @@ export async function askForFallback(
   return true
 }
 
-/** Asks until a URL works. @returns false if the user skips it. */
+/** Asks until a URL is saved. @returns false if the user skips it. */
 async function askForStorage(context: Context, firstQuestion: string): Promise<boolean> {
   for (let question = firstQuestion; ; question = "Another URL, or Enter to skip:") {
     const url = await answered(question, context.signal)
     if (url === "") return false
-    if (await attempt(context, async () => [(await setUpWitness(context, url)).text])) return true
+    const error = await attempt(context, async () => [(await setUpWitness(context, url)).text])
+    // After `NO_QUORUM` the URL is saved, and the error has said how the setup continues.
+    if (error === null || error.code === "NO_QUORUM") return true
   }
 }
 
@@ -69,23 +71,24 @@ async function askForStandby(
 ): Promise<boolean> {
   const question = `${explainStandby(status)}\nCreate a standby login now?`
   if (!(await confirmed(question, context.signal))) return false
-  return attempt(context, async () => {
+  const error = await attempt(context, async () => {
     const notes = await logIn()
     return notes.length > 0 ? notes : [STANDBY_CREATED]
   })
+  return error === null
 }
 
-/** Prints the notes that `work` returns, or its error. @returns true if it succeeded. */
+/** Prints the notes that `work` returns, or its error. @returns that error, or null. */
 async function attempt(
   { output, signal }: Context,
   work: () => Promise<readonly string[]>,
-): Promise<boolean> {
+): Promise<QuorateError | null> {
   try {
     for (const note of await work()) output.note(note)
-    return true
+    return null
   } catch (error) {
     if (!isQuorateError(error) || signal.aborted) throw error
     output.fail(error)
-    return false
+    return error
   }
 }

@@ -1,0 +1,43 @@
+import { expect, test, vi } from "vitest"
+
+import { QuorateError } from "#base/errors"
+import type { ClusterStatus } from "#api/types"
+import { askForFallback } from "../src/commands/devices/offer-fallback.ts"
+import { setUpWitness } from "../src/commands/devices/witness.ts"
+import type { Context } from "../src/context.ts"
+import { answered, confirmed } from "../src/terminal/confirm.ts"
+
+// The real setup takes a minute to give up.
+vi.mock("../src/commands/devices/witness.ts", () => ({ setUpWitness: vi.fn() }))
+vi.mock("../src/terminal/confirm.ts", () => ({
+  answered: vi.fn(async () => ""),
+  canAsk: () => true,
+  confirmed: vi.fn(),
+}))
+
+test("nothing else is offered after a setup that has saved the URL but isn't complete", async () => {
+  const member = { capability: "full", connected: true, lastSeen: 1, role: "voter" }
+  const status = {
+    stage: "ready",
+    cause: null,
+    quorum: true,
+    leader: "desk",
+    suspects: [],
+    fallbackAdvice: "standby-login",
+    members: [
+      { ...member, id: "desk", name: "desk", self: false },
+      { ...member, id: "laptop", name: "laptop", role: "learner", self: true },
+    ],
+  } as unknown as ClusterStatus
+  const output = { fail: vi.fn(), note: vi.fn() }
+  const context = { output, signal: new AbortController().signal } as unknown as Context
+  const unfinished = new QuorateError("NO_QUORUM", "retryable", "the URL is saved")
+  vi.mocked(answered).mockResolvedValueOnce("git@localhost:private.git")
+  vi.mocked(setUpWitness).mockRejectedValue(unfinished)
+
+  expect(await askForFallback(context, status, async () => [])).toBe(true)
+
+  expect(output.fail).toHaveBeenCalledWith(unfinished)
+  expect(answered).toHaveBeenCalledOnce()
+  expect(confirmed).not.toHaveBeenCalled()
+})
