@@ -1,3 +1,5 @@
+import { untilAborted } from "./until-aborted.ts"
+
 /** Reads at most `limit` bytes. After an error, `text` is the part that arrived. */
 export async function readText(
   message: Request | Response,
@@ -9,7 +11,9 @@ export async function readText(
   let cancel = (): void => {}
   try {
     // Firefox's requests and the responses of some libraries have no web stream.
-    if (!message.body?.getReader) return { text: await message.text() }
+    // node-fetch's clone of a large response doesn't end until the original is read.
+    if (!message.body?.getReader)
+      return { text: await untilAborted(message.text(), "ok" in message ? signal : undefined) }
     const reader = (message.body as ReadableStream<Uint8Array>).getReader()
     cancel = () => void reader.cancel().catch(() => {})
     signal?.addEventListener("abort", cancel)
