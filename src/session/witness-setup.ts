@@ -36,12 +36,14 @@ export function setupState(
   before: ClusterStatus,
   status: ClusterStatus,
 ): "complete" | "needs-other-device" | "pending" {
-  // Only a device that has the URL can have added the witness.
-  const hasPeerUrl = before.storageWitness === "not_configured"
+  // Only a device that has the URL can have added the witness. With more than two devices, that
+  // needn't be the leader.
+  const devices = status.members.filter(({ capability }) => capability === "full")
+  const hasLeaderUrl = before.storageWitness === "not_configured" && devices.length <= 2
   if (status.storageWitness === "ok" && hasVotingStorage(status)) return "complete"
   const [next] = advise(status).precautions
   const isLedElsewhere = next?.type === "finish-setup" && next.devices.length > 0
-  const needsDevice = next?.type === "invite" || (isLedElsewhere && !hasPeerUrl)
+  const needsDevice = next?.type === "invite" || (isLedElsewhere && !hasLeaderUrl)
   const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))
   return isLoaded && needsDevice ? "needs-other-device" : "pending"
 }

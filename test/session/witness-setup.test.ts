@@ -4,7 +4,7 @@ import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
-import { waitForWitness } from "../../src/session/witness-setup.ts"
+import { setupState, waitForWitness } from "../../src/session/witness-setup.ts"
 
 /** The desk leads, and is connected to the laptop and the storage. */
 function statusWith(role: "learner" | "voter"): ClusterStatus {
@@ -36,4 +36,14 @@ test("a setup that still has one voter when the time is up fails", async () => {
     code: "NO_QUORUM",
     kind: "retryable",
   })
+})
+
+test("only with two devices is the other one, which leads, known to have the URL", () => {
+  const two = { ...statusWith("learner"), leader: "laptop" }
+  const third = { ...two.members[1], id: "tablet", name: "tablet" }
+  const three = { ...two, members: [...two.members, third] } as ClusterStatus
+  const before = { ...two, storageWitness: "not_configured" } as const
+
+  expect(setupState(before, two)).toBe("pending")
+  expect(setupState(before, three)).toBe("needs-other-device")
 })
