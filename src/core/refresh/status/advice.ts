@@ -6,7 +6,12 @@
  * 2. No step is known to end the login. One that may end it comes last, and states its condition.
  */
 
+import type { StatusMeaning } from "../../oauth/answers/http-status.ts"
+import { textOfKind } from "../../oauth/servers/refusals.ts"
+import type { RefusalReason } from "../../oauth/types.ts"
+import { parseCause } from "../causes.ts"
 import { isStorageWitness } from "../state/member-id.ts"
+import type { Capability } from "../types.ts"
 import type {
   Advice,
   AdviceMember,
@@ -16,8 +21,7 @@ import type {
   StageStatus,
   Step,
 } from "./advice-types.ts"
-import { devicesThatCanLogIn } from "./permissions.ts"
-import { reasonOf } from "./reason.ts"
+import type { Stage } from "./status.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
 
@@ -93,6 +97,50 @@ export function hasVotingStorage({ members }: Pick<AdviceStatus, "members">): bo
 }
 
 // -- the cause ----------------------------------------------------------------------------------
+
+/**
+ * Returns which sentence a cause gets. In the stage `relogin`, an error code of the server always
+ * means that it has revoked the login.
+ */
+export function reasonOf(stage: Stage, code: string): Reason {
+  const cause = parseCause(code)
+  if (cause.type === "own") return cause.group
+  if (cause.type === "target-refused") return "transient"
+  if (cause.type === "refusal") return REASON_OF_REFUSAL[cause.reason]
+  if (stage === "relogin") return "login_ended"
+  switch (cause.type) {
+    case "http-status":
+      return REASON_OF_STATUS[cause.meaning]
+    case "server-error":
+      return textOfKind(cause.kind)
+    case "certificate":
+      return cause.problem
+    case "system-error":
+      return "unreachable"
+    case "unknown":
+      return "other"
+  }
+}
+
+const REASON_OF_REFUSAL: Readonly<Record<RefusalReason, Reason>> = {
+  place: "refused_here",
+  early: "refused_early",
+  unclear: "unclear_refusal",
+}
+
+const REASON_OF_STATUS: Readonly<Record<StatusMeaning, Reason>> = {
+  // This is a 200 with an error in its body. See `core/oauth/answers/outcome.ts`.
+  success: "unclear_refusal",
+  conflict: "conflict",
+  busy: "busy",
+  "not-there": "not_there",
+  refused: "unclear_refusal",
+  forbidden: "unclear_refusal",
+  "unclear-refusal": "unclear_refusal",
+  "server-failed": "server_failed",
+  redirected: "redirected",
+  misunderstood: "misunderstood",
+}
 
 const NEEDS_LOGIN: ReadonlySet<Reason | null> = new Set([
   "never_logged_in",
@@ -288,6 +336,20 @@ function precautionsWithStorage(status: AdviceStatus, isInviting: boolean): read
 }
 
 // -- the members --------------------------------------------------------------------------------
+
+export interface Device {
+  readonly name: string
+  readonly self: boolean
+  /** @defaultValue "full" */
+  readonly capability?: Capability | undefined
+}
+
+/** The names of the devices on which the user can log in. Empty if the user can log in here. */
+export function devicesThatCanLogIn(members: readonly Device[]): readonly string[] {
+  const able = members.filter(({ capability = "full" }) => capability === "full")
+  const me = members.find(({ self }) => self)
+  return me === undefined || able.includes(me) ? [] : able.map(({ name }) => name)
+}
 
 const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
 const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"

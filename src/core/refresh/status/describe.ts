@@ -18,7 +18,7 @@ import {
 } from "./texts.ts"
 
 export type { StageStatus }
-export { reasonOf } from "./reason.ts"
+export { reasonOf } from "./advice.ts"
 
 export interface StageDescription {
   /**

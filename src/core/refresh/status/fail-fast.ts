@@ -4,7 +4,7 @@
  */
 
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
-import { reasonOf } from "./reason.ts"
+import { reasonOf } from "./advice.ts"
 import type { StageCause } from "./status.ts"
 import type { Reason } from "./texts.ts"
 

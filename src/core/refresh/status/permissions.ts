@@ -3,21 +3,7 @@
  */
 
 import { loginError, type QuorateError, refusedError } from "../../base/errors.ts"
-import type { Capability } from "../types.ts"
-
-interface Device {
-  readonly name: string
-  readonly self: boolean
-  /** @defaultValue "full" */
-  readonly capability?: Capability | undefined
-}
-
-/** The names of the devices on which the user can log in. Empty if the user can log in here. */
-export function devicesThatCanLogIn(members: readonly Device[]): readonly string[] {
-  const able = members.filter(({ capability = "full" }) => capability === "full")
-  const me = members.find(({ self }) => self)
-  return me === undefined || able.includes(me) ? [] : able.map(({ name }) => name)
-}
+import { type Device, devicesThatCanLogIn } from "./advice.ts"
 
 const REFUSALS = {
   "log in": "this device only uses the other devices' login, so it can't log in by itself",
