@@ -123,6 +123,7 @@ export class ClusterLogin {
   }
 
   compacted(): void {
+    this.runner.commands.snapshotSaved()
     // A response for the current pair is left in the journal, and the log may lack the pair in it.
     if (this.runner.forgetHistory()) void this.runner.effectRunner.offerFoundPairs()
   }

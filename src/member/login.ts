@@ -325,6 +325,17 @@ export class LoginCommands {
     tryOrNull(() => readEpoch(this.#options.storage, "logout") < epoch && this.#saveLogout(epoch))
   }
 
+  /**
+   * Called when a snapshot has the committed logouts. Their mark must not outlive it: a recovery
+   * from an older log uses the same epochs again, and the mark would end those logins.
+   */
+  snapshotSaved(): void {
+    const { storage } = this.#options
+    const saved = readEpoch(storage, "logout")
+    if (saved <= this.#loggedOutEpoch || saved >= this.#stateMachine.state.epoch) return
+    tryOrNull(() => storage.writeBlob("logout", Buffer.from(String(this.#loggedOutEpoch), "utf8")))
+  }
+
   #saveLogout(epoch: Epoch): void {
     const { storage } = this.#options
     storage.writeBlob("logout", Buffer.from(String(epoch), "utf8"))
