@@ -1,3 +1,4 @@
+// @module-tag full
 // A process of a fleet that is killed during a refresh leaves the server's response in its spool.
 // The tests show which process saves that answer in the store.
 

@@ -1,3 +1,4 @@
+// @module-tag full
 // Electron applications whose executable can't run other files. None of them may open a second
 // window, whoever starts them.
 
