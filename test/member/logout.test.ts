@@ -251,3 +251,21 @@ test("a notice ends no later login, whichever epoch it names", async () => {
 
   expect(cluster.heads()).toEqual(["3.1", "3.1"])
 })
+
+test("the mark of a committed logout ends with the next snapshot", async () => {
+  const coordinator: typeof TODAY.coordinator = (options) => {
+    const send: typeof options.transport.send = (to, message) => {
+      if (message.type !== "logout") options.transport.send(to, message)
+    }
+    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
+  }
+  const cluster = await Cluster.loggedIn({ members: 3, programs: [{ ...TODAY, coordinator }] })
+  await cluster.runFor(60_000)
+
+  await cluster.finish(cluster.at(0).logout())
+  await cluster.runFor(60_000)
+
+  // After a recovery from an older log, it would end a new login with the same epoch.
+  const mark = cluster.member(1).disk.durable().blobs.get("logout")
+  expect(Buffer.from(mark ?? []).toString()).toBe("0")
+})

@@ -1,5 +1,4 @@
 // @module-tag full
-// @module-tag long
 
 /** An example succeeds only if everything that it claims is true. */
 

@@ -36,24 +36,6 @@ test("a restored sole voter does not send a token that its backup had only in th
   expect(cluster.status(0)).toMatchObject({ cause: "restored", restoredFrom: expect.any(Number) })
 })
 
-test("the mark of a committed logout ends with the next snapshot", async () => {
-  const coordinator: typeof TODAY.coordinator = (options) => {
-    const send: typeof options.transport.send = (to, message) => {
-      if (message.type !== "logout") options.transport.send(to, message)
-    }
-    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
-  }
-  const cluster = await Cluster.loggedIn({ members: 3, programs: [{ ...TODAY, coordinator }] })
-  await cluster.runFor(MINUTE_MS)
-
-  await cluster.finish(cluster.at(0).logout())
-  await cluster.runFor(MINUTE_MS)
-
-  // After a recovery from an older log, it would end a new login with the same epoch.
-  const mark = cluster.member(1).disk.durable().blobs.get("logout")
-  expect(Buffer.from(mark ?? []).toString()).toBe("0")
-})
-
 test("a member that crashes right after it has applied a logout does not serve the token again", async () => {
   // The notices are lost, so the others learn of the logout from the log.
   const coordinator: typeof TODAY.coordinator = (options) => {

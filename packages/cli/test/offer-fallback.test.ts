@@ -8,11 +8,11 @@ import type { Context } from "../src/context.ts"
 import { answered, confirmed } from "../src/terminal/confirm.ts"
 
 // The real setup takes a minute to give up.
-vi.mock("../src/commands/devices/witness.ts", () => ({ setUpWitness: vi.fn() }))
+vi.mock("../src/commands/devices/witness.ts", () => ({ setUpWitness: vi.fn<() => void>() }))
 vi.mock("../src/terminal/confirm.ts", () => ({
-  answered: vi.fn(async () => ""),
+  answered: vi.fn<() => Promise<string>>(async () => ""),
   canAsk: () => true,
-  confirmed: vi.fn(),
+  confirmed: vi.fn<() => void>(),
 }))
 
 test("nothing else is offered after a setup that has saved the URL but isn't complete", async () => {
@@ -29,7 +29,7 @@ test("nothing else is offered after a setup that has saved the URL but isn't com
       { ...member, id: "laptop", name: "laptop", role: "learner", self: true },
     ],
   } as unknown as ClusterStatus
-  const output = { fail: vi.fn(), note: vi.fn() }
+  const output = { fail: vi.fn<() => void>(), note: vi.fn<() => void>() }
   const context = { output, signal: new AbortController().signal } as unknown as Context
   const unfinished = new QuorateError("NO_QUORUM", "retryable", "the URL is saved")
   vi.mocked(answered).mockResolvedValueOnce("git@localhost:private.git")
