@@ -1,5 +1,3 @@
-import { untilAborted } from "./until-aborted.ts"
-
 /** Reads at most `limit` bytes. After an error, `text` is the part that arrived. */
 export async function readText(
   message: Request | Response,
@@ -11,9 +9,7 @@ export async function readText(
   let cancel = (): void => {}
   try {
     // Firefox's requests and the responses of some libraries have no web stream.
-    // node-fetch's clone of a large response doesn't end until the original is read.
-    if (!message.body?.getReader)
-      return { text: await untilAborted(message.text(), "ok" in message ? signal : undefined) }
+    if (!message.body?.getReader) return { text: await message.text() }
     const reader = (message.body as ReadableStream<Uint8Array>).getReader()
     cancel = () => void reader.cancel().catch(() => {})
     signal?.addEventListener("abort", cancel)

@@ -84,6 +84,8 @@ async function reportLogin(
   response: Response,
   logIn: (token: string) => Promise<void>,
 ): Promise<void> {
+  // node-fetch has no web stream, and its clone stalls until the original is read.
+  if (!response.body?.getReader) return
   const body = await peek(response.clone(), TOKEN_STREAM_MS)
   const token = asTokenString(tokenFields(body ?? "")["refreshtoken"])
   if (token) await logIn(token)
