@@ -73,6 +73,15 @@ const STEPS: Readonly<Record<Step, (scene: Scene) => Promise<void>>> = {
 
 export const ALL_STEPS: readonly Step[] = Object.keys(STEPS) as Step[]
 
+export const ALL_POLICIES: readonly ReplayPolicy[] = [
+  { type: "strict" },
+  { type: "confirm" },
+  { type: "grace", windowSeconds: 30, answers: "new" },
+  { type: "reject" },
+  { type: "multi-use" },
+  { type: "idempotent" },
+]
+
 function refresh(day: Day, member: SimulatedMember): Promise<void> {
   day.use(member)
   return day.run(STEP_MS)
@@ -189,8 +198,15 @@ export interface Exploration {
   readonly failures: readonly Failure[]
 }
 
-/** Runs every sequence of up to `depth` steps. None goes on after a failure or a revocation. */
-export async function exploreSequences(policy: ReplayPolicy, depth: number): Promise<Exploration> {
+/**
+ * Runs every sequence of up to `depth` steps that begins with `prefix`. None goes on after a failure
+ * or a revocation.
+ */
+export async function exploreSequences(
+  policy: ReplayPolicy,
+  depth: number,
+  prefix: readonly Step[] = [],
+): Promise<Exploration> {
   const outcomes = { survived: 0, unreachable: 0, revoked: 0 }
   const failures: Failure[] = []
   const explore = async (steps: readonly Step[]): Promise<void> => {
@@ -203,7 +219,7 @@ export async function exploreSequences(policy: ReplayPolicy, depth: number): Pro
     }
     for (const step of ALL_STEPS) if (mayFollow(steps, step)) await explore([...steps, step])
   }
-  await explore([])
+  await explore(prefix)
   return { outcomes, failures }
 }
 
