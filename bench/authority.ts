@@ -49,7 +49,7 @@ export class Authority {
     // An hour, as most servers give. With five minutes, quorate would refresh a login that was just
     // used while a measurement still watches the idle cluster.
     const knobs = { accessTokenTtlSeconds: 3_600, delayAfterCommitMs: delayMs }
-    await this.#ask({ type: "knobs", id: 0, knobs }, "turned")
+    await this.#ask({ type: "knobs", id: 0, knobs }, "configured")
     return listening
   }
 

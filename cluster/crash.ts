@@ -15,7 +15,7 @@ import { losePower, recordRefresh } from "./crash/power.ts"
 
 const USAGE = `usage: npm run crash -- [--sample N] [--seed S]
 
-A refresh is killed, its courier with it, its disk fails or is full, at every write, sync, rename and unlink in turn; and the power
+A refresh is killed, its worker with it, its disk fails or is full, at every write, sync, rename and unlink in turn; and the power
 fails after each, with any part of what was not synced lost. Needs strace. Exits 1 when something was lost.
 
   --sample N   so many points of each kind, by chance, instead of all

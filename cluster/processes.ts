@@ -85,8 +85,8 @@ export function refreshWorkersOf(
  * Returns the programs that work for this profile, whichever process started them: refresh workers,
  * and hosts that commit the response of a refresh worker.
  */
-export function servantsOf(courierDb: string): readonly { pid: number; shown: string }[] {
-  const here = new Set(findProcessesWithFileOpen(courierDb))
+export function servantsOf(journalPath: string): readonly { pid: number; shown: string }[] {
+  const here = new Set(findProcessesWithFileOpen(journalPath))
   return [...processesRunning("/program."), ...processesRunning("/committer.")].filter(({ pid }) =>
     here.has(pid),
   )

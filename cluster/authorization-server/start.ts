@@ -11,7 +11,7 @@ import { createServer, type Server } from "node:http"
 import type { AddressInfo } from "node:net"
 import type { Provider } from "oidc-provider"
 import { grantForLogin } from "./grants.ts"
-import { createLedger, type Ledger } from "./ledger.ts"
+import { createTally, type Tally } from "./tally.ts"
 import { CLIENTS, createProvider, refusal, SCOPE } from "./provider.ts"
 import { TokenStore } from "./store.ts"
 import { watchTokenRequests } from "./token-requests.ts"
@@ -37,9 +37,9 @@ export async function startAuthorizationServer(
   options: AuthorizationServerOptions = {},
 ): Promise<AuthorizationServer> {
   const knobs = initialKnobs(options)
-  const ledger = createLedger()
+  const tally = createTally()
   const countReuse = (grantId: string): void => {
-    if (ledger.familyRevoked(grantId)) options.onFamilyRevoked?.()
+    if (tally.familyRevoked(grantId)) options.onFamilyRevoked?.()
   }
   const store = new TokenStore(knobs, { onReuse: countReuse, refusal })
 
@@ -51,7 +51,7 @@ export async function startAuthorizationServer(
   provider.on("grant.revoked", (ctx, grantId) => {
     if (ctx.path === "/token") countReuse(grantId)
   })
-  watchTokenRequests(provider, { knobs, options, ledger, store })
+  watchTokenRequests(provider, { knobs, options, tally, store })
   const handle = provider.callback()
   server.on("request", (request, response) => void handle(request, response))
 
@@ -64,9 +64,9 @@ export async function startAuthorizationServer(
     clientId: CLIENTS.public.clientId,
     clients: CLIENTS,
     knobs,
-    mint: (mintOptions = {}) => mint(provider, store, ledger, mintOptions, options.apiScopes),
-    counters: () => ledger.counters(),
-    numberOf: (refreshToken) => ledger.knows(refreshToken),
+    mint: (mintOptions = {}) => mint(provider, store, tally, mintOptions, options.apiScopes),
+    counters: () => tally.counters(),
+    numberOf: (refreshToken) => tally.knows(refreshToken),
     isAlive: (refreshToken) => store.isCurrent(refreshToken),
     revokeFamily: (refreshToken) => store.revokeFamily(refreshToken),
     async setOffline(offline) {
@@ -113,7 +113,7 @@ async function shut(server: Server): Promise<void> {
 async function mint(
   provider: Provider,
   store: TokenStore,
-  ledger: Ledger,
+  tally: Tally,
   options: MintOptions,
   apiScopes: readonly string[] = [],
 ): Promise<MintedTokens> {
@@ -146,7 +146,7 @@ async function mint(
     token_type: "Bearer",
     scope,
   }
-  ledger.minted()
-  ledger.numberOf(tokens.refresh_token)
+  tally.minted()
+  tally.numberOf(tokens.refresh_token)
   return tokens
 }

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto"
 
 import type { KoaContextWithOIDC, Provider } from "oidc-provider"
 import { peekBody } from "../../packages/server-plugin/src/peek-body.ts"
-import type { Ending, Ledger } from "./ledger.ts"
+import type { Ending, Tally } from "./tally.ts"
 import { pause } from "./pause.ts"
 import { createReplies, type Replies, type Reply, type RequestIdentity } from "./replies.ts"
 import type { TokenStore } from "./store.ts"
@@ -16,7 +16,7 @@ import type { AuthorizationServerKnobs, AuthorizationServerOptions } from "./typ
 interface Desk {
   readonly knobs: AuthorizationServerKnobs
   readonly options: AuthorizationServerOptions
-  readonly ledger: Ledger
+  readonly tally: Tally
   readonly store: TokenStore
   readonly replies: Replies
 }
@@ -38,14 +38,14 @@ export function watchTokenRequests(provider: Provider, parts: Omit<Desk, "replie
       authorization: ctx.get("authorization"),
       idempotencyKey: ctx.get("idempotency-key") || null,
     }
-    const token = desk.ledger.numberOf(refreshToken)
+    const token = desk.tally.numberOf(refreshToken)
     let ending: Ending = "failed"
-    const posts = desk.ledger.arrived(token)
+    const posts = desk.tally.arrived(token)
     try {
       desk.options.onRequest?.({ token, posts })
       ending = await serve(desk, ctx, request, token, next)
     } finally {
-      desk.ledger.ended(ending)
+      desk.tally.ended(ending)
     }
     if (ending === "refreshed" || ending === "replayed") dropReply(desk.knobs, ctx)
     return undefined
@@ -67,9 +67,9 @@ async function serve(
   token: number,
   next: () => Promise<unknown>,
 ): Promise<Ending> {
-  const { knobs, ledger, replies, options } = desk
+  const { knobs, tally, replies, options } = desk
   if (turnAway(knobs, ctx)) return "turned-away"
-  ledger.reachedGrant(token)
+  tally.reachedGrant(token)
 
   const policy = knobs.replayPolicy
   const recall = replies.recall(policy, request)
@@ -110,7 +110,7 @@ async function grant(
   token: number,
   next: () => Promise<unknown>,
 ): Promise<Reply | null> {
-  const { ledger, options, knobs } = desk
+  const { tally, options, knobs } = desk
   const startedAt = performance.now()
   const delayMs = knobs.rotate ? knobs.delayBeforeCommitMs : 0
   await next()
@@ -120,14 +120,14 @@ async function grant(
     if (ctx.status < 500) options.onReject?.(event)
     return null
   }
-  ledger.refreshTook(Math.max(0, performance.now() - startedAt - delayMs))
+  tally.refreshTook(Math.max(0, performance.now() - startedAt - delayMs))
   const { RefreshToken, RotatedRefreshToken, AccessToken } = ctx.oidc.entities
   if (RotatedRefreshToken && RefreshToken && AccessToken) {
     desk.store.link(RotatedRefreshToken.jti, RefreshToken.jti, AccessToken.jti)
   }
   const [access, refresh] = [String(reply["access_token"]), String(reply["refresh_token"])]
   // The new token gets its number here, even if there is no listener.
-  const successor = ledger.numberOf(refresh)
+  const successor = tally.numberOf(refresh)
   const hashes = { access: sha256(access), refresh: sha256(refresh) }
   options.onCommit?.({ token, successor, hashes })
   return reply

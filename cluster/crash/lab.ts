@@ -44,7 +44,7 @@ export class Lab {
     const account = await Account.start()
     const place = mkdtempSync(join(tmpdir(), "quorate-crash-"))
     const lab = new Lab(account, place)
-    await account.turn({ delayBeforeCommitMs: SERVER_MS, delayAfterCommitMs: 0 })
+    await account.configure({ delayBeforeCommitMs: SERVER_MS, delayAfterCommitMs: 0 })
     const { clientId, issuer } = account
     const how = ["--issuer", issuer, "--client-id", clientId, "--key", "file"]
     const { code, value } = await lab.run("init", ...how)

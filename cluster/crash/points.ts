@@ -18,7 +18,11 @@ export interface Series {
 
 export const SERIES: readonly Series[] = [
   { name: "the command is killed", what: "signal=KILL", withRefreshWorker: false },
-  { name: "the command and its courier are killed", what: "signal=KILL", withRefreshWorker: true },
+  {
+    name: "the command and its refresh worker are killed",
+    what: "signal=KILL",
+    withRefreshWorker: true,
+  },
   { name: "the disk fails", what: "error=EIO", withRefreshWorker: false },
   { name: "the disk is full", what: "error=ENOSPC", withRefreshWorker: false },
 ]

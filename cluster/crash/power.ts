@@ -70,9 +70,9 @@ export async function recordRefresh(lab: Lab, root: string): Promise<RecordedRef
  * A refresh worker or a committer may outlive the last command. If it writes during the copy or
  * after it, the copy is not the state that the recorded calls change.
  */
-async function waitUntilUnused(courierDb: string): Promise<void> {
+async function waitUntilUnused(journalPath: string): Promise<void> {
   const untilMs = performance.now() + UNUSED_WAIT_MS
-  while (servantsOf(courierDb).length > 0) {
+  while (servantsOf(journalPath).length > 0) {
     if (performance.now() > untilMs) throw new Error("a process still uses the profile")
     await pause(50)
   }

@@ -61,7 +61,7 @@ async function die(
   story.tell(
     `The server rotates the refresh token. ${holder.name} is partitioned before the response arrives.`,
   )
-  const path = world.courierDb(holder.name)
+  const path = world.journalPath(holder.name)
   const recorded = (): boolean => attempts(path).some(({ phase }) => phase === "answered")
   await story.until("the response in the lock holder's journal", recorded, SOON_MS)
   // Kill the refresh worker too. Otherwise it would start a member that commits the response,

@@ -202,7 +202,7 @@ export class World {
     return this.#refreshedBy.get(generation) ?? null
   }
 
-  courierDb(name: string): string {
+  journalPath(name: string): string {
     return this.#directories.get(name)?.courierDb ?? ""
   }
 

@@ -22,9 +22,9 @@ export interface Attempt extends AttemptKey {
  * Returns all attempts in one journal, including those that were stopped before they were sent.
  * Empty if there is no journal yet.
  */
-export function attempts(courierDb: string): readonly Attempt[] {
-  if (!existsSync(courierDb)) return []
-  const db = new DatabaseSync(courierDb, { readOnly: true, timeout: 1_000 })
+export function attempts(journalPath: string): readonly Attempt[] {
+  if (!existsSync(journalPath)) return []
+  const db = new DatabaseSync(journalPath, { readOnly: true, timeout: 1_000 })
   try {
     return db
       .prepare("SELECT * FROM attempt")
@@ -62,9 +62,9 @@ export interface Sent {
  * Counts the requests in all journals. For each row that isn't void, at least one byte may have
  * been sent.
  */
-export function countSent(courierDbs: Iterable<string>): Sent {
+export function countSent(journalPaths: Iterable<string>): Sent {
   const counts = new Map<string, number>()
-  for (const path of courierDbs) {
+  for (const path of journalPaths) {
     for (const { epoch, generation, phase } of attempts(path)) {
       if (phase === "void") continue
       const token = `${epoch}.${generation}`

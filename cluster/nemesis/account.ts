@@ -54,7 +54,7 @@ export type ServerEvent =
       readonly error: string
       readonly at: number
     }
-  | { readonly type: "turned"; readonly id: number }
+  | { readonly type: "configured"; readonly id: number }
   | {
       readonly type: "minted"
       readonly id: number
@@ -137,8 +137,8 @@ export class Account {
     return this.#inFlight
   }
 
-  async turn(knobs: Partial<Knobs>): Promise<void> {
-    await this.#ask({ type: "knobs", id: (this.#ids += 1), knobs }, "turned")
+  async configure(knobs: Partial<Knobs>): Promise<void> {
+    await this.#ask({ type: "knobs", id: (this.#ids += 1), knobs }, "configured")
   }
 
   /** Makes a new login. From now on, its family is the current one. */
@@ -159,7 +159,7 @@ export class Account {
     await closed
   }
 
-  #ask<K extends "turned" | "minted" | "counters">(
+  #ask<K extends "configured" | "minted" | "counters">(
     question: ServerQuestion,
     type: K,
   ): Promise<Extract<ServerEvent, { type: K }>> {
@@ -190,7 +190,7 @@ export class Account {
         })
         this.#waiting.get(event.id)?.(event)
         return
-      case "turned":
+      case "configured":
       case "counters":
         this.#waiting.get(event.id)?.(event)
         return

@@ -117,7 +117,7 @@ async function kill(
       await ipcClient?.member.kill()
       return ipcClient !== undefined
     }
-    case "courier":
+    case "worker":
       return killServants(world, profile)
     case "profile": {
       await Promise.all(world.running(profile).map(({ member }) => member.kill()))
@@ -157,7 +157,7 @@ function stop(
   host: Seat | null,
   made: (undo: () => void) => Made,
 ): Made | null {
-  if (what === "courier") {
+  if (what === "worker") {
     const servants = world.servants(profile)
     const stopped = made(() => {
       for (const { pid } of servants) signal(pid, "SIGCONT")

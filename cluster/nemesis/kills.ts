@@ -143,7 +143,7 @@ async function killOnce(world: World, random: Random, count: Count): Promise<voi
   const { account, history } = world
   const delayBeforeCommitMs = Math.round(randomBetween(random, 30, 300))
   const delayAfterCommitMs = Math.round(randomBetween(random, 0, 100))
-  await account.turn({ delayBeforeCommitMs, delayAfterCommitMs })
+  await account.configure({ delayBeforeCommitMs, delayAfterCommitMs })
   const hosts = new Map(world.profiles.map((profile) => [profile, world.host(profile)]))
   const asker = pick(random, world.seats)
   const eventsBefore = account.events.length
@@ -243,7 +243,9 @@ async function told(
   print(`${name}: the login survived ${survived} of ${killed}`)
   print(`  ${others} have it after the server has answered, ${spread(othersMs)}${goal}`)
   if (inline > 0)
-    print(`  not counted: ${inline}, whose courier did not start in 5 s: the host sent by itself`)
+    print(
+      `  not counted: ${inline}, whose refresh worker did not start in 5 s: the host sent by itself`,
+    )
   if (readerMs.length > 0)
     print(`  nobody comes: whoever reads the profile has it, ${spread(readerMs)}`)
   print(

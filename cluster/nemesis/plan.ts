@@ -30,9 +30,9 @@ export type Fault =
    */
   | {
       readonly type: "kill"
-      readonly what: "host" | "guest" | "courier" | "group" | "profile" | "machine"
+      readonly what: "host" | "guest" | "worker" | "group" | "profile" | "machine"
     }
-  | { readonly type: "stop"; readonly what: "host" | "courier"; readonly forMs: number }
+  | { readonly type: "stop"; readonly what: "host" | "worker"; readonly forMs: number }
   /** Changes the clock of all processes of a profile. */
   | { readonly type: "clock"; readonly offMs: number; readonly forMs: number }
   /**
@@ -205,7 +205,7 @@ function fault(random: Random, aim: Step, { hasDisk, hasStore }: Reach): Fault {
       "host",
       "host",
       "guest",
-      "courier",
+      "worker",
       "group",
       "profile",
       "machine",
@@ -214,7 +214,7 @@ function fault(random: Random, aim: Step, { hasDisk, hasStore }: Reach): Fault {
   }
   if (drawn < 0.6) {
     const ms = Math.round(randomBetween(random, FOR_MS.min, STOP_MS_MAX))
-    return { type: "stop", what: pick(random, ["host", "courier"] as const), forMs: ms }
+    return { type: "stop", what: pick(random, ["host", "worker"] as const), forMs: ms }
   }
   if (drawn < 0.68) {
     const offMs = Math.round(randomBetween(random, -DAY_MS, DAY_MS))
@@ -260,7 +260,7 @@ export function nameOf(fault: Fault): string {
  */
 export function mayLeaveDoubt(fault: Fault): boolean {
   return (
-    (fault.type === "kill" && (fault.what === "courier" || fault.what === "machine")) ||
+    (fault.type === "kill" && (fault.what === "worker" || fault.what === "machine")) ||
     (fault.type === "server" && fault.how !== "hole")
   )
 }

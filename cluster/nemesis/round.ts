@@ -57,7 +57,7 @@ export async function play(world: World, round: Round): Promise<Outcome> {
   history.begin(round.number)
   keepLast(world)
   const { delayAfterCommitMs, delayBeforeCommitMs, tokenSeconds: accessTokenTtlSeconds } = round
-  await account.turn({ accessTokenTtlSeconds, delayAfterCommitMs, delayBeforeCommitMs })
+  await account.configure({ accessTokenTtlSeconds, delayAfterCommitMs, delayBeforeCommitMs })
   for (const { proxy } of allLinks(world)) proxy.delay(round.linkMs)
   const startedAt = now()
   const violationsBefore = history.violations.length

@@ -38,7 +38,7 @@ function endsAt(): number {
   return machineMs() + server.knobs.accessTokenTtlSeconds * 1_000
 }
 
-function turn(knobs: Partial<Knobs>): void {
+function configure(knobs: Partial<Knobs>): void {
   Object.assign(server.knobs, knobs)
 }
 
@@ -55,8 +55,8 @@ async function mint(id: number): Promise<void> {
 process.on("message", (question: ServerQuestion) => {
   switch (question.type) {
     case "knobs":
-      turn(question.knobs)
-      return tell({ type: "turned", id: question.id })
+      configure(question.knobs)
+      return tell({ type: "configured", id: question.id })
     case "mint":
       return void mint(question.id)
     case "counters": {

@@ -15,7 +15,7 @@ export interface Run {
 /** The names of the steps in the summary. */
 const WORDS: Readonly<Record<Hit, string>> = {
   idle: "idle",
-  agreeing: "turn being agreed",
+  agreeing: "lock being agreed",
   connecting: "holder is connecting",
   posting: "request at the server",
   answered: "answered, not committed",

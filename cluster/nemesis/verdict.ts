@@ -30,7 +30,7 @@ export async function verdict(
   for (const line of tally.histogram()) print(line)
   if (ground.disk.missing !== null) print(`left out: full disk, ${ground.disk.missing}`)
   print(
-    "clock jumps only change the clocks of the members' processes, not of couriers and the server",
+    "clock jumps only change the clocks of the members' processes, not of refresh workers and the server",
   )
   print(
     `the server counted ${refreshes} refreshes, ${posts} POSTs, ${tokensSentTwice} tokens spent twice, ${familiesRevoked} logins revoked, ${rejected} refusals`,

@@ -129,7 +129,7 @@ function linesOf(ids: readonly string[], generation: number): readonly Line[] {
     const index = generation * 2 + at
     const pair = Math.floor(index / 2)
     const who = ids[pair % ids.length] ?? null
-    const kind = index % 2 === 0 ? "turn" : "result"
+    const kind = index % 2 === 0 ? "lock" : "result"
     const rest = { epoch: 1, generation: pair, cause: null, late: false, held: ids.slice(0, 1) }
     return { index, term: 1, kind, who, ...rest } as const
   })

@@ -19,7 +19,7 @@ export function giveOrder(
     also?.(to)
     const member = at(to.members, index)
     member.asked = member.asked.filter((each) => each !== lock)
-    member.courier = { ...idle(), phase: PHASE.ready, token, key, lock: lock || -1 }
+    member.worker = { ...idle(), phase: PHASE.ready, token, key, lock: lock || -1 }
   }
   moment.addStep(label, change, also !== null)
 }
@@ -57,7 +57,7 @@ export function resend(moment: Moment, index: number): void {
   moment.addStep(`m${index} has token ${token} sent again`, (to) => {
     dropRefreshWorker(to, index)
     const key = moment.keyOf(index, token, Math.max(lock, 0))
-    at(to.members, index).courier = {
+    at(to.members, index).worker = {
       ...idle(),
       phase: PHASE.ready,
       token,
@@ -99,7 +99,7 @@ export function refreshAlone(moment: Moment, index: number): void {
 export function useToken(moment: Moment, index: number): void {
   const { rules, state } = moment
   if (rules.policy !== "confirm") return
-  const { phase, answer } = moment.member(index).courier
+  const { phase, answer } = moment.member(index).worker
   const alone = moment.isAlone(index)
   const early = rules.use === "at-once" || (rules.use === "recorded-alone" && alone)
   const raw = rules.use === "at-once" && phase === PHASE.answered && answer > 0

@@ -33,24 +33,24 @@ const broken = (
 ): BrokenCase => ({ name, fails, steps, happens, rules: { ...SAFE, ...changes }, size })
 
 export const BROKEN_CASES: readonly BrokenCase[] = [
-  broken("a turn expires by time", ["S1", 9], { takeover: 1 }, { takeover: "expiry" }),
+  broken("a lock expires by time", ["S1", 9], { takeover: 1 }, { takeover: "expiry" }),
   broken(
-    "a restarted holder uses its turn again",
+    "a restarted holder uses its lock again",
     ["S1", 8],
     { machineCrash: 1 },
     { foundLock: "spent" },
   ),
-  broken("the courier repeats a lost POST", ["S1", 6], { loss: 1 }, { repeats: true }),
+  broken("the refresh worker repeats a lost POST", ["S1", 6], { loss: 1 }, { repeats: true }),
   broken(
     "nothing is recorded before the first byte",
     ["S1", 13],
     { machineCrash: 1 },
     { claims: false },
   ),
-  broken("the courier's lock is not asked", ["S1b", 8], {}, { locks: false }),
+  broken("the refresh worker's file lock is not checked", ["S1b", 8], {}, { locks: false }),
   broken("anybody spends alone", ["S1", 5], { partition: 1 }, { alone: "any-member" }),
   broken(
-    "a holder refreshes later generations without a turn",
+    "a holder refreshes later generations without a lock",
     ["S1", 16],
     { partition: 1 },
     { alone: "holder-on" },
@@ -58,13 +58,13 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
   ),
   broken("unspent is reported without a fence", ["S1", 12], { unspent: 1 }, { fences: false }),
   broken(
-    "an attempt is reported as unspent without a fence while a courier sleeps",
+    "an attempt is reported as unspent without a fence while a refresh worker sleeps",
     ["S1", 13],
     { sleep: 1 },
     { fences: false, refusesOldGo: false },
   ),
   broken(
-    "a courier sends on an order of any age",
+    "a refresh worker sends on an order of any age",
     ["L", 6],
     { sleep: 1, logout: 1 },
     { refusesOldGo: false },
@@ -76,7 +76,7 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     { resend: "any" },
   ),
   broken(
-    "a generation sent twice is followed by a turn at once",
+    "a generation sent twice is followed by a lock at once",
     ["S1b", 17],
     { loss: 1 },
     { policy: "grace-same", resend: "any", settles: false },
@@ -122,7 +122,7 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     LONG,
   ),
   broken(
-    "the idempotency key belongs to the turn",
+    "the idempotency key belongs to the lock",
     ["S1b", 11],
     { takeover: 1 },
     { ...IDEMPOTENT_FOREVER, key: "lock" },
@@ -134,19 +134,19 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     { ...REJECT, latch: "refusal" },
   ),
   broken(
-    "a turn opens although the head was refused",
+    "a lock opens although the head was refused",
     ["R", 21],
     { takeover: 1, machineCrash: 1 },
     { ...REJECT, refusalCloses: false },
   ),
   broken(
-    "tokens are used without a turn, but only turns show who may have used them",
+    "tokens are used without a lock, but only locks show who may have used them",
     ["S2", 12],
     { partition: 1 },
     { policy: "reject", alone: "any-member", resend: "any", latch: "spenders" },
   ),
   broken(
-    "a suspect vouches for itself without checking its courier",
+    "a suspect vouches for itself without checking its refresh worker",
     ["S2", 15],
     { partition: 1 },
     { policy: "reject", alone: "any-member", resend: "any", vouches: "at-once" },
@@ -190,7 +190,7 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     { rollback: "unnoticed" },
   ),
   broken(
-    "after a disk was put back, its open turn is reported as unspent",
+    "after a disk was put back, its open lock is reported as unspent",
     ["S1", 15],
     { image: 1 },
     { rollback: "unspent" },
@@ -209,19 +209,19 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     LONG,
   ),
   broken(
-    "idempotent, removal, login and takeover: the key belongs to the turn",
+    "idempotent, removal, login and takeover: the key belongs to the lock",
     ["S1b", 11],
     { remove: 1, login: 1, takeover: 1 },
     { ...IDEMPOTENT_FOREVER, key: "lock" },
   ),
   broken(
-    "idempotent, each turn asks for the API that its holder needs",
+    "idempotent, each lock asks for the API that its holder needs",
     ["S1b", 11],
     { takeover: 1 },
     { ...TWO_APIS, asks: "anything" },
   ),
   broken(
-    "idempotent, only a turn that replaces another one asks for the same API",
+    "idempotent, only a lock that replaces another one asks for the same API",
     ["S1b", 13],
     { remove: 1 },
     { ...TWO_APIS, asks: "in-takeovers" },
@@ -251,19 +251,19 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     { rollback: "acting" },
   ),
   broken(
-    "strict, the user removes the holder of an open turn",
+    "strict, the user removes the holder of an open lock",
     ["S1", 11],
     { remove: 1 },
     { checksAfterRisk: true },
   ),
   broken(
-    "grace, the user removes the holder of an open turn",
+    "grace, the user removes the holder of an open lock",
     ["S1b", 14],
     { remove: 1 },
     { checksAfterRisk: true, policy: "grace-same" },
   ),
   broken(
-    "confirm, the user removes the holder of an open turn",
+    "confirm, the user removes the holder of an open lock",
     ["S1b", 15],
     { remove: 1 },
     { checksAfterRisk: true, policy: "confirm" },

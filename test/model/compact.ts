@@ -1,6 +1,6 @@
 /**
  * Forgets what no rule can notice: entries that all members have applied, records of used tokens,
- * and numbers of turns that no member remembers. States that differ only by such things become
+ * and numbers of locks that no member remembers. States that differ only by such things become
  * equal, so that the search ends.
  */
 
@@ -46,7 +46,7 @@ export function compact(state: State, rules: Rules): void {
   let settled = state.log.length === 0 && state.delayed.length === 0
   members.forEach((member) => {
     const journal = rules.machine === "own" ? member.journal : at(members, 0).journal
-    const ready = member.courier.phase !== PHASE.idle
+    const ready = member.worker.phase !== PHASE.idle
     if (journal.pair !== 0 && descends(state, head, journal.pair)) journal.pair = 0
     const past = journal.token !== head && descends(state, head, journal.token)
     if (journal.token !== 0 && past && !ready && rules.machine === "own") forget(journal)
@@ -59,7 +59,7 @@ export function compact(state: State, rules: Rules): void {
       settled = false
     }
   })
-  // If a trace is followed, all possible states must give a turn the same number.
+  // If a trace is followed, all possible states must give a lock the same number.
   const follows = rules.connections === "unseen"
   const nameless = settled && lock === 0 && rules.key === "generation" && !follows
   if (nameless && state.base.lastLock !== 0) {

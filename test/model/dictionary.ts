@@ -1,6 +1,6 @@
 /**
  * Translates the names in one run into the model's numbers: refresh tokens by name and lineage,
- * turns by index and proposal, and members by ID. It learns new names during the run.
+ * locks by index and proposal, and members by ID. It learns new names during the run.
  */
 
 import { publicKeyFromMemberId } from "../../src/core/refresh/state/member-id.ts"

@@ -4,7 +4,7 @@ import type { AttemptKey } from "../../src/core/refresh/types.ts"
 import type { TraceEvent } from "./events.ts"
 
 const attempt = ({ epoch, generation, lock, attempt: nth }: AttemptKey): string =>
-  `turn ${lock} (${epoch}.${generation}, attempt ${nth})`
+  `lock ${lock} (${epoch}.${generation}, attempt ${nth})`
 
 export function describeEvent(event: TraceEvent): string {
   switch (event.type) {
@@ -29,7 +29,7 @@ export function describeEvent(event: TraceEvent): string {
     case "gone":
       return `no request with ${event.token} is on its way any more`
     case "arrived": {
-      const who = event.heard ? "" : ", no courier waits"
+      const who = event.heard ? "" : ", no refresh worker waits"
       return `the request of m${event.member} with ${event.token} arrives${who}: ${JSON.stringify(event.reply)}`
     }
     case "ended":

@@ -50,7 +50,7 @@ function entriesOf({ view, lineages }: Found, members: number): readonly Entry[]
     lineages.generation[token] === lineages.generation[view.head]
   return [
     // A refresh lock names a generation, of which only one pair is committed. So no member asks for
-    // a turn on a rival pair.
+    // a lock on a rival pair.
     ...tokens
       .filter((token) => !rivals(token))
       .flatMap((token) =>

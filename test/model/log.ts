@@ -29,7 +29,7 @@ export type Entry =
    * the server ends it.
    */
   | { readonly type: "doubt"; readonly lock: number }
-  /** The server rejected the token. `turn` is 0 if the token was sent without a refresh lock. */
+  /** The server rejected the token. `lock` is 0 if the token was sent without a refresh lock. */
   | { readonly type: "rejected"; readonly lock: number; readonly token: Token }
   /**
    * A suspect declares that it isn't sending the rejected head, and has no token that descends from
@@ -73,7 +73,7 @@ export interface View {
   readonly spenders: number
   /** The highest number of a refresh lock so far. */
   readonly lastLock: number
-  /** The API for which the newest turn on this head asks. Absent if there is only one API. */
+  /** The API for which the newest lock on this head asks. Absent if there is only one API. */
   readonly api?: number
   /**
    * The API for which an earlier holder may have sent this head, if its refresh lock ended without
@@ -227,17 +227,17 @@ function acceptRemove(view: View, member: number): View {
 export function words(entry: Entry): string {
   switch (entry.type) {
     case "lock": {
-      const instead = entry.replaces === 0 ? "" : ` instead of turn ${entry.replaces}`
-      return `turn ${entry.lock} on token ${entry.token} for m${entry.holder}${instead}`
+      const instead = entry.replaces === 0 ? "" : ` instead of lock ${entry.replaces}`
+      return `lock ${entry.lock} on token ${entry.token} for m${entry.holder}${instead}`
     }
     case "unspent":
-      return `turn ${entry.lock} unspent`
+      return `lock ${entry.lock} unspent`
     case "doubt":
-      return `turn ${entry.lock} in doubt`
+      return `lock ${entry.lock} in doubt`
     case "declare-unused":
       return `m${entry.member} did not spend token ${entry.token}`
     case "rejected":
-      return `token ${entry.token} refused${entry.lock === 0 ? "" : ` in turn ${entry.lock}`}`
+      return `token ${entry.token} refused${entry.lock === 0 ? "" : ` in lock ${entry.lock}`}`
     case "result":
       return `the pair ${entry.token}`
     case "remove":

@@ -67,7 +67,7 @@ function meetOthers(moment: Moment, index: number): void {
 const isIntentKept = ({ rollback }: Rules): boolean =>
   rollback === "intent" || rollback === "intent-idle"
 
-// -- turns ------------------------------------------------------------------------------------
+// -- locks ------------------------------------------------------------------------------------
 
 /** True if the member knows no reason against using the head. */
 function mayUseHead(moment: Moment, index: number): boolean {
@@ -178,7 +178,7 @@ function orderToSend(moment: Moment, index: number): void {
 
 /** The member's own refresh lock has no record. It is first fenced off, and then never used. */
 function judge(moment: Moment, index: number): void {
-  const { asked, courier: worker } = moment.member(index)
+  const { asked, worker } = moment.member(index)
   const { holder, lock } = moment.viewOf(index)
   const journal = moment.journalOf(index)
   if (holder !== index || journal.lock === lock || journal.fenced === lock) return
@@ -192,7 +192,7 @@ function judge(moment: Moment, index: number): void {
     moment.journalOf(index, to).fenced = lock
   }
   if (isIntentKept(moment.rules) && journal.intent !== lock) {
-    return moment.addStep(`m${index} finds no intent of turn ${lock}`, (to) => {
+    return moment.addStep(`m${index} finds no intent of lock ${lock}`, (to) => {
       const { head: token } = moment.viewOf(index)
       Object.assign(moment.journalOf(index, to), {
         lock,
@@ -202,7 +202,7 @@ function judge(moment: Moment, index: number): void {
       })
     })
   }
-  const label = `m${index} finds no record of turn ${lock}`
+  const label = `m${index} finds no record of lock ${lock}`
   if (hurried) moment.addLimitedStep("unspent", `${label} yet`, fence)
   else moment.addStep(label, fence)
 }

@@ -22,7 +22,7 @@ const QUICK = [
   "reject, a removal and a takeover",
   "grace with the same pair",
   "idempotent with a window",
-  "multi-use, a takeover, and a refresh without a turn",
+  "multi-use, a takeover, and a refresh without a lock",
 ]
 const QUICK_CASES = SAFE_CASES.filter(({ name }) => QUICK.includes(name))
 

@@ -132,7 +132,7 @@ export class Moment {
     if (current === head) return true
     return to.members.some((member, index) => {
       if (member.up === 0 || member.isolated === 1) return false
-      const { phase, answer, token } = member.courier
+      const { phase, answer, token } = member.worker
       return (
         this.journalOf(index, to).pair === current ||
         (phase === PHASE.answered && answer === current) ||
@@ -180,7 +180,7 @@ export class Moment {
   isBusy(index: number): boolean {
     const shared = this.rules.machine === "shared"
     return this.state.members.some(
-      ({ courier: worker }, other) => (shared || other === index) && worker.phase !== PHASE.idle,
+      ({ worker }, other) => (shared || other === index) && worker.phase !== PHASE.idle,
     )
   }
 
@@ -192,7 +192,7 @@ export class Moment {
     if (!this.rules.locks) return false
     const shared = this.rules.machine === "shared"
     return this.state.members.some(
-      ({ courier: worker }, other) => (shared || other === index) && worker.phase >= PHASE.sent,
+      ({ worker }, other) => (shared || other === index) && worker.phase >= PHASE.sent,
     )
   }
 
@@ -246,7 +246,7 @@ export class Moment {
     return (
       this.state.late.some((each) => each.token === token) ||
       this.state.members.some(
-        ({ courier: worker }) =>
+        ({ worker }) =>
           worker.token === token &&
           // An order that isn't too old may still lead to a request.
           (worker.phase === PHASE.sent || worker.phase === PHASE.ready),
@@ -282,9 +282,9 @@ export function useUpBudget(to: State, event: LimitedEvent): void {
 /** Removes the refresh worker. The request that it sent may still arrive. */
 export function dropRefreshWorker(to: State, index: number): void {
   const member = at(to.members, index)
-  const { phase, token, key } = member.courier
+  const { phase, token, key } = member.worker
   if (phase === PHASE.sent) to.late.push({ token, key })
-  member.courier = idle()
+  member.worker = idle()
 }
 
 function countBits(value: number): number {

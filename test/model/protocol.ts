@@ -101,7 +101,7 @@ function invariants(
 function isStill({ members, log, delayed, late }: State): boolean {
   if (log.length + delayed.length + late.length > 0) return false
   return members.every(
-    ({ up, isolated, courier: worker, asked, stale }) =>
+    ({ up, isolated, worker, asked, stale }) =>
       up === 1 &&
       isolated === 0 &&
       worker.phase === PHASE.idle &&

@@ -7,7 +7,7 @@ import { at, PROBLEM, idle, PHASE, REPLY, type State } from "./state.ts"
 
 /** The steps between the order to send and the end of the refresh worker. */
 export function refreshWorkerSteps(moment: Moment, index: number): void {
-  switch (moment.member(index).courier.phase) {
+  switch (moment.member(index).worker.phase) {
     case PHASE.ready:
       return readySteps(moment, index)
     case PHASE.sent:
@@ -21,7 +21,7 @@ export function refreshWorkerSteps(moment: Moment, index: number): void {
 const end =
   (index: number) =>
   (to: State): void => {
-    at(to.members, index).courier = idle()
+    at(to.members, index).worker = idle()
   }
 
 /**
@@ -30,10 +30,10 @@ const end =
  */
 function readySteps(moment: Moment, index: number): void {
   const { rules } = moment
-  const { courier: worker } = moment.member(index)
+  const { worker } = moment.member(index)
   const journal = moment.journalOf(index)
   const { lock, token, slept, again } = worker
-  const name = `the courier of m${index}`
+  const name = `the refresh worker of m${index}`
   const fenced = rules.fences && lock > 0 && journal.fenced === lock
   // There is one record for each attempt. A holder that uses its refresh lock again makes a second
   // attempt.
@@ -45,7 +45,7 @@ function readySteps(moment: Moment, index: number): void {
   }
   moment.addStep(`${name} claims and sends token ${token}`, (to) => {
     const record = moment.journalOf(index, to)
-    at(to.members, index).courier.phase = PHASE.sent
+    at(to.members, index).worker.phase = PHASE.sent
     if (again === 1) {
       record.resends++
       to.twice[token] = 1
@@ -59,7 +59,7 @@ function readySteps(moment: Moment, index: number): void {
   moment.addLimitedStep("loss", `${name} cannot connect`, end(index))
   if (slept === 0) {
     moment.addLimitedStep("sleep", `m${index} sleeps; ${name} has not claimed`, (to) => {
-      at(to.members, index).courier.slept = 1
+      at(to.members, index).worker.slept = 1
     })
   }
   crash(moment, index)
@@ -67,14 +67,14 @@ function readySteps(moment: Moment, index: number): void {
 
 function sentSteps(moment: Moment, index: number): void {
   const { rules } = moment
-  const { token, key, again } = moment.member(index).courier
-  const name = `the courier of m${index}`
+  const { token, key, again } = moment.member(index).worker
+  const name = `the refresh worker of m${index}`
   moment.addStep(`the server answers token ${token} of m${index}`, (to) => {
     const reply = answer(to, rules.policy, token, key)
-    Object.assign(at(to.members, index).courier, { phase: PHASE.answered, answer: reply })
+    Object.assign(at(to.members, index).worker, { phase: PHASE.answered, answer: reply })
   })
   moment.addLimitedStep("throttle", `the server puts token ${token} of m${index} off`, (to) => {
-    Object.assign(at(to.members, index).courier, { phase: PHASE.answered, answer: REPLY.later })
+    Object.assign(at(to.members, index).worker, { phase: PHASE.answered, answer: REPLY.later })
     if (again === 0) to.posts[token] = at(to.posts, token) - 1
   })
   const repeat = (to: State): void => void to.late.push({ token, key })
@@ -91,8 +91,8 @@ function sentSteps(moment: Moment, index: number): void {
 
 function answeredSteps(moment: Moment, index: number): void {
   const { rules } = moment
-  const { answer: reply, token, again } = moment.member(index).courier
-  const name = `the courier of m${index}`
+  const { answer: reply, token, again } = moment.member(index).worker
+  const name = `the refresh worker of m${index}`
   moment.addStep(`${name} records ${replyInWords(reply)}`, (to) => {
     const record = moment.journalOf(index, to)
     end(index)(to)
@@ -103,7 +103,7 @@ function answeredSteps(moment: Moment, index: number): void {
     if (reply > 0) record.pair = reply
   })
   const repeat = (to: State): void => {
-    Object.assign(at(to.members, index).courier, { phase: PHASE.sent, answer: 0 })
+    Object.assign(at(to.members, index).worker, { phase: PHASE.sent, answer: 0 })
     to.posts[token] = at(to.posts, token) + 1
   }
   moment.addLimitedStep(
@@ -139,14 +139,14 @@ export function crash(moment: Moment, index: number): void {
 export function serverSteps(moment: Moment): void {
   const { rules, state } = moment
   state.late.forEach(({ token, key }, index) => {
-    moment.addStep(`a late request with token ${token} arrives, no courier waits`, (to) => {
+    moment.addStep(`a late request with token ${token} arrives, no refresh worker waits`, (to) => {
       to.late.splice(index, 1)
       answer(to, rules.policy, token, key)
     })
   })
   if (!isTimed(rules.policy)) return
   const resending = state.members.some(
-    ({ courier: worker }, index) =>
+    ({ worker }, index) =>
       (worker.phase === PHASE.ready || worker.phase === PHASE.sent) &&
       (worker.again === 1 || moment.journalOf(index).resends > 0),
   )

@@ -11,7 +11,7 @@ import { at, type Member, type State } from "./state.ts"
 /** Returns true if the model's server gave the same reply. */
 export function isReply(reply: Reply, to: State, from: State, member: number | null): boolean {
   const issued = to.server.parent.length > from.server.parent.length
-  const answer = member === null ? null : at(to.members, member).courier.answer
+  const answer = member === null ? null : at(to.members, member).worker.answer
   switch (reply.type) {
     case "issued":
       return issued
@@ -40,6 +40,6 @@ export function describeState(setting: Setting, state: State): string {
   ].join("\n")
 }
 
-function memberInWords({ up, applied, saved, asked, journal, courier: worker }: Member): object {
-  return { up, applied, saved, asked, journal, courier: worker }
+function memberInWords({ up, applied, saved, asked, journal, worker }: Member): object {
+  return { up, applied, saved, asked, journal, worker }
 }

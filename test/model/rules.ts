@@ -34,7 +34,7 @@ export interface Rules {
    * Who sends the request: a separate process, or the application itself. If the application
    * crashes, its response is lost.
    */
-  readonly sender: "courier" | "application"
+  readonly sender: "worker" | "application"
   /** True if the refresh worker durably claims its attempt before it sends the first byte. */
   readonly claims: boolean
   /** True if a member takes the refresh worker's lock before it judges a record. */
@@ -142,7 +142,7 @@ export interface Rules {
    * - `unnoticed`: it doesn't notice.
    * - `unspent`: like `reborn`, but it reports its open refresh lock as unspent.
    * - `acting`: like `reborn`, but it acts on its records before it meets the others.
-   * - `intent`: it writes each turn into its journal before it asks for it. If a refresh lock of
+   * - `intent`: it writes each lock into its journal before it asks for it. If a refresh lock of
    *   its own has no such row, the refresh lock is in doubt.
    * - `intent-idle`: like `intent`, but backups are only made while it has no refresh lock.
    */
@@ -166,7 +166,7 @@ export interface Rules {
 
 export const SAFE: Rules = {
   policy: "strict",
-  sender: "courier",
+  sender: "worker",
   claims: true,
   locks: true,
   fences: true,

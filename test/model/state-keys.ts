@@ -49,7 +49,7 @@ const journalKey = (journal: Journal): string =>
   `${journal.lock}.${journal.token}.${journal.answer}.${journal.resends}.${journal.pair}.${journal.fenced}.${journal.intent}.${journal.login}.${journal.loginEnds}`
 
 function memberKey(member: Member, to: Renaming): string {
-  const { courier: worker, image, stale } = member
+  const { worker, image, stale } = member
   const back = image === null ? "" : `i${journalKey(image.journal)}v${viewKey(image.view, to)}`
   const was = stale === null ? "" : `s${viewKey(stale, to)}`
   return `${member.up}${member.isolated}${member.applied}.${member.saved}.${member.asked.join()}.${worker.phase}.${worker.token}.${worker.key}.${worker.lock}.${worker.answer}.${worker.slept}.${worker.again}.${journalKey(member.journal)}${back}${was}`

@@ -80,7 +80,7 @@ export interface Member {
   /** The refresh locks that this process has proposed and not yet used. */
   asked: readonly number[]
   journal: Journal
-  courier: RefreshWorker
+  worker: RefreshWorker
   image: Image | null
   /**
    * The view to which the member's disk was restored, until the member meets the others. Otherwise
@@ -191,7 +191,7 @@ export function start(bounds: Bounds, apis: number = 1): State {
       saved: 0,
       asked: [],
       journal: { ...EMPTY },
-      courier: idle(),
+      worker: idle(),
       image: null,
       stale: null,
     })),
@@ -224,7 +224,7 @@ export function copy(state: State): State {
     members: state.members.map((member) => ({
       ...member,
       journal: { ...member.journal },
-      courier: { ...member.courier },
+      worker: { ...member.worker },
     })),
     delayed: state.delayed.slice(),
     late: state.late.slice(),
@@ -259,7 +259,7 @@ export function isDurable(state: State, token: Token): boolean {
 
 /** True if the token's pair is committed, recorded, or on its way to a refresh worker. */
 export function holds(state: State, token: Token): boolean {
-  const comes = ({ courier: worker }: Member): boolean =>
+  const comes = ({ worker }: Member): boolean =>
     worker.phase === PHASE.answered && worker.answer === token
   return isDurable(state, token) || state.members.some(comes)
 }

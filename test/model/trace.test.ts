@@ -74,11 +74,11 @@ const reported = (member: number, entry: LogEntry): TraceEvent => ({
 const FORGERIES: Readonly<
   Record<string, (events: readonly TraceEvent[]) => readonly TraceEvent[]>
 > = {
-  "a POST without a turn": (events) => {
+  "a POST without a lock": (events) => {
     const { at, event } = find(events, "ordered")
     return inserted(events, at, { ...event, member: another(event.member) })
   },
-  "a POST before the own turn was applied": (events) => {
+  "a POST before the own lock was applied": (events) => {
     const { at, event } = find(events, "ordered")
     const { at: lock } = find(
       events,
@@ -94,7 +94,7 @@ const FORGERIES: Readonly<
   "unspent, although it was sent": (events) => {
     const { at, event } = claimed(events)
     const holder = find(events, "proposed", ({ entry }) => entry.type === "lock").event.entry
-    if (holder.type !== "lock") throw new Error("a turn that is none")
+    if (holder.type !== "lock") throw new Error("a lock that is none")
     const report = { type: "unspent", cause: "found_unsent" } as const
     const entry: LogEntry = { type: "report", lock: event.key.lock, holder: holder.holder, report }
     return inserted(events, at + 1, reported(event.member, entry))
@@ -121,15 +121,15 @@ const FORGERIES: Readonly<
     if (reply.type !== "issued") throw new Error("not granted")
     return inserted(events, at + 1, { ...order, token: reply.token })
   },
-  "a turn is asked for although the journal holds the next pair": (events) => {
+  "a lock is asked for although the journal holds the next pair": (events) => {
     const { at, event } = answered(events)
     const lock = find(events, "proposed", ({ entry }) => entry.type === "lock").event.entry
     return inserted(events, at + 1, reported(event.member, lock))
   },
-  "a turn replaces an open one under strict": (events) => {
+  "a lock replaces an open one under strict": (events) => {
     const { at, event } = claimed(events)
     const lock = find(events, "proposed", ({ entry }) => entry.type === "lock").event.entry
-    if (lock.type !== "lock") throw new Error("a turn that is none")
+    if (lock.type !== "lock") throw new Error("a lock that is none")
     return inserted(
       events,
       at + 1,

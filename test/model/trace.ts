@@ -211,15 +211,15 @@ export class Follower {
       if (!state.delayed.some((each) => words(each) === words(named))) state.delayed.push(named)
       return true
     })
-    this.#ways.setStates(next, `m${member} has the answer of turn ${lock}, and calls it a doubt`)
+    this.#ways.setStates(next, `m${member} has the answer of lock ${lock}, and calls it a doubt`)
   }
 
   #asksFor(member: number, id: string, entry: Extract<Entry, { type: "lock" }>): void {
     const { token, replaces } = entry
     const over = replaces === 0 ? "" : " takes over:"
-    const instead = replaces === 0 ? "" : ` instead of turn ${replaces}`
+    const instead = replaces === 0 ? "" : ` instead of lock ${replaces}`
     const label = new RegExp(
-      `^m${member}${over} proposes turn \\d+ on token ${token} for m${member}${instead}, delayed$`,
+      `^m${member}${over} proposes lock \\d+ on token ${token} for m${member}${instead}, delayed$`,
     )
     const next = this.#ways.after([label])
     const late = next.length > 0 ? next : this.#earlier(member, label)
@@ -229,7 +229,7 @@ export class Follower {
       return last?.type === "lock" ? last.lock : 0
     })
     if (new Set(numbers).size !== 1)
-      throw this.#ways.forbidden("the model numbers the turn in two ways")
+      throw this.#ways.forbidden("the model numbers the lock in two ways")
     this.#words.asks(id, at(numbers, 0))
   }
 
@@ -299,20 +299,22 @@ export class Follower {
     const lock = this.#words.lock(key.lock)
     this.#replies.delete(member)
     const going = (state: State): boolean => {
-      const { courier: worker } = at(state.members, member)
+      const { worker } = at(state.members, member)
       return worker.phase === PHASE.ready && worker.lock === lock
     }
     const label = key.attempt > 1 ? `${name} again` : name
     // If the application died right after it gave the order, the model may already have made this
     // step.
     const next = [...this.#ways.states.filter(going), ...this.#ways.after([label], going)]
-    this.#ways.setStates(next, `no state has the step "${label}" under turn ${lock}`)
+    this.#ways.setStates(next, `no state has the step "${label}" under lock ${lock}`)
   }
 
   #row(event: Event<"row">): void {
     switch (event.row) {
       case "claimed":
-        return this.#ways.step([new RegExp(`^the courier of m${event.member} claims and sends`)])
+        return this.#ways.step([
+          new RegExp(`^the refresh worker of m${event.member} claims and sends`),
+        ])
       case "voided":
         return this.#voided(event)
       case "answered":
@@ -335,7 +337,7 @@ export class Follower {
 
   #voided({ member, key }: Event<"row">): void {
     const lock = this.#words.lock(key.lock)
-    const label = `m${member} finds no record of turn ${lock}`
+    const label = `m${member} finds no record of lock ${lock}`
     // Fencing off a second request, or a refresh lock that has ended, changes nothing that the
     // model knows.
     const idle = (state: State): boolean => {
@@ -365,7 +367,7 @@ export class Follower {
     const puts = reply.type === "later" ? `puts token ${sent} of m${member} off` : null
     const label = heard
       ? `the server ${puts ?? `answers token ${sent} of m${member}`}`
-      : `a late request with token ${sent} arrives, no courier waits`
+      : `a late request with token ${sent} arrives, no refresh worker waits`
     const said = (to: State, from: State): boolean =>
       isReply(reply, to, from, heard ? member : null)
     let next = this.#ways.after([label], said)
@@ -384,7 +386,7 @@ export class Follower {
   }
 
   #ended({ member, end }: Event<"ended">): void {
-    const worker = `the courier of m${member}`
+    const worker = `the refresh worker of m${member}`
     const lost = new RegExp(`^the request with token \\d+ of m${member} is lost$`)
     if (end === "replied") return
     if (end === "silent") {
@@ -396,7 +398,7 @@ export class Follower {
     // The attempt was claimed, but then the disk failed before any byte was sent. So this doesn't
     // count as a use.
     this.#ways.edit((state) => {
-      const { courier: own, journal } = at(state.members, member)
+      const { worker: own, journal } = at(state.members, member)
       if (own.phase !== PHASE.sent) return
       if (own.again === 1) journal.resends = 0
       else state.posts[own.token] = at(state.posts, own.token) - 1
@@ -409,7 +411,7 @@ export class Follower {
     this.#replies.delete(member)
     if (reply === "silent" || reply === undefined) return
     const lost = `the response to m${member} is lost`
-    const records = new RegExp(`^the courier of m${member} records `)
+    const records = new RegExp(`^the refresh worker of m${member} records `)
     const clean = reply.type === "refused" || (reply.type === "issued" && reply.clean)
     // A row that comes with a new token may say nothing about that token. If the response isn't
     // recorded, only the application knows it, as long as it lives.

@@ -55,7 +55,7 @@ function login(moment: Moment, index: number): void {
 
 /** Crashes, restarts, partitions, and disks that are restored. */
 export function faultSteps(moment: Moment, index: number): void {
-  const { up, isolated, courier: worker, image } = moment.member(index)
+  const { up, isolated, worker, image } = moment.member(index)
   const name = `m${index}`
   if (up === 1) {
     moment.addLimitedStep("appCrash", `the application of ${name} crashes`, (to) => {

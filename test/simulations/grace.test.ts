@@ -112,7 +112,7 @@ test("a refresh is in doubt if its worker dies between the second and the third 
   await cluster.until("the second request has arrived", () => world.server.counts.posts === 2)
   world.setRoute({ replyLost: 0 })
 
-  cluster.member(0).crashCourier()
+  cluster.member(0).crashRefreshWorker()
 
   await cluster.until("the refresh is in doubt", () => cluster.status(0).inDoubtSince !== null)
   expect(world.server.counts.posts).toBe(2)
@@ -169,7 +169,7 @@ test.each([30, 600])(
     await ask(cluster)
     await cluster.until("the server has it", () => cluster.world.server.counts.refreshes === 1)
     cluster.world.setRoute({ slowMs: 0 })
-    cluster.member(0).crashCourier()
+    cluster.member(0).crashRefreshWorker()
 
     await cluster.until("there is a token", () => cluster.all("1.2"), 170_000)
 
@@ -219,7 +219,7 @@ test("under reject, a rejection of the second request does not end the wait for 
 // The refresh worker is a process of its own. Found by the simulator (seeds 52156, and 74 with
 // released programs): the application that had started it was killed, and its next run didn't know
 // of the request. If that run starts after the login, it gets a snapshot, which doesn't name the
-// old turn.
+// old lock.
 test.each(["before", "after"])(
   "a refresh worker that outlives its application doesn't repeat the request of a login that has ended (started again %s the new login)",
   async (when) => {

@@ -1,4 +1,4 @@
-// A member asks for its turn to refresh, and does not get it.
+// A member asks for the refresh lock, and does not get it.
 
 import { expect, test } from "vitest"
 

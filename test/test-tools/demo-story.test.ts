@@ -24,7 +24,7 @@ test("the demonstration reports the leader, and a long refresh once", () => {
 
   expect(activity.story.map(({ what, who }) => [what, who])).toEqual([
     ["leads", "desktop"],
-    ["turn", "laptop"],
+    ["lock", "laptop"],
   ])
 })
 

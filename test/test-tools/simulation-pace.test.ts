@@ -76,7 +76,7 @@ describe("a later refresh lock waits for the Retry-After of the earlier one", ()
     expect(early(7, 10_000)).toBe(null))
   test("the simulator does not apply a Retry-After that a lone member received to the others", () =>
     expect(early(8, 10_000, { earlier: NO_LOCK })).toBe(null))
-  test("the simulator does not apply the Retry-After of a turn to the member that replaces it", () =>
+  test("the simulator does not apply the Retry-After of a lock to the member that replaces it", () =>
     expect(early(8, 10_000, { policy: "reject" })).toBe(null))
 
   test("the simulator requires no pause after a response without Retry-After", () => {

@@ -49,6 +49,6 @@ export class DemoActivityLog extends ActivityLog {
     if (name !== this.#lock.name) this.#lock = { name, sinceMs: atMs, isTold: false }
     if (this.#lock.isTold || atMs - this.#lock.sinceMs < LONG_LOCK_MS) return
     this.#lock.isTold = true
-    this.addNews("turn", atMs, { who, number: generation })
+    this.addNews("lock", atMs, { who, number: generation })
   }
 }

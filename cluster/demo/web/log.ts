@@ -43,7 +43,7 @@ export class DashboardLog {
       .toSorted((a, b) => a.index - b.index || a.term - b.term)
       .slice(-LINES_MAX)
     this.#lines.clear()
-    const locks = new Turns()
+    const locks = new RefreshLocks()
     lines.forEach((line, at) => {
       const isOverwritten = lines[at + 1]?.index === line.index
       const late = locks.isLate(line) || line.late
@@ -77,10 +77,10 @@ export class DashboardLog {
 }
 
 /**
- * Decides which turns count, in the same way as the members do: the first one for a token counts,
+ * Decides which locks count, in the same way as the members do: the first one for a token counts,
  * unless its member gave it back.
  */
-class Turns {
+class RefreshLocks {
   #epoch = 0
   #open: Line | null = null
 
@@ -89,7 +89,7 @@ class Turns {
     const { cause, epoch, generation, kind } = line
     if (kind === "login" || kind === "logout") this.#epoch = epoch ?? 0
     if (kind === "report" && cause !== "in-doubt") this.#open = null
-    if (kind !== "turn") return false
+    if (kind !== "lock") return false
     const isTaken = this.#open?.epoch === epoch && this.#open.generation === generation
     if ((epoch ?? 0) < this.#epoch || (isTaken && cause === null)) return true
     this.#open = line
@@ -133,7 +133,7 @@ function contentOf(data: Uint8Array): Content {
       const { consent, epoch, generation, holder: who, replaces } = entry
       // A refresh lock that replaces another one is never late.
       const cause = consent || replaces !== null ? "replaces" : null
-      return { kind: "turn", who, epoch, generation, cause }
+      return { kind: "lock", who, epoch, generation, cause }
     }
     case "report":
       return { kind: "report", who: entry.holder, cause: entry.report.type }

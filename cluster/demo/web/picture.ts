@@ -62,7 +62,7 @@ export interface Line {
     | "remove"
     | "report"
     | "result"
-    | "turn"
+    | "lock"
     | "vouch"
     | "renounce"
     | "admit"

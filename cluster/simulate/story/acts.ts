@@ -67,7 +67,7 @@ const PROCESSES: readonly Act[] = [
       () => {
         story.note(`the ${who} of ${nameOf(member)} dies`)
         story.struck(`${who}-in-post`)
-        if (who === "courier") return member.crashCourier()
+        if (who === "courier") return member.crashRefreshWorker()
         if (who === "machine") member.crashMachine()
         else member.crash()
         story.later(randomBetween(story.random, 100, 60_000), () => member.start())
@@ -131,7 +131,7 @@ const DISKS: readonly Act[] = [
     story.later(randomBetween(story.random, 2_000, 60_000), () => member.disk.fill(false))
   }),
   fault("rollback", 2, (story) => rollBack(story, "settled")),
-  fault("rollback-in-turn", 1, (story) => rollBack(story, "in-turn")),
+  fault("rollback-with-lock", 1, (story) => rollBack(story, "with-lock")),
 ]
 
 const CLOCKS: readonly Act[] = [
@@ -259,7 +259,7 @@ const PEOPLE: readonly Act[] = [
 ]
 
 /** The acts in which the user accepts a risk, or restores a disk. */
-const RISKY = ["takeover", "rollback", "rollback-in-turn"]
+const RISKY = ["takeover", "rollback", "rollback-with-lock"]
 
 /** Leaves out those acts. A user who removes a member then never declares it lost. */
 export function withoutRisks(acts: readonly Act[]): readonly Act[] {

@@ -37,7 +37,7 @@ export interface DayOptions extends Partial<
   Pick<
     WorldOptions,
     | "clocks"
-    | "courierSurvives"
+    | "workerSurvives"
     | "fallback"
     | "lastResort"
     | "lifetimeSeconds"
@@ -78,7 +78,7 @@ export class Day {
       random,
       voters: 1,
       lifetimeSeconds: this.#lifetimeSeconds,
-      courierSurvives: options.courierSurvives ?? random() < 0.5,
+      workerSurvives: options.workerSurvives ?? random() < 0.5,
       real: false,
       clocks,
       programs: options.programs,

@@ -58,7 +58,7 @@ function claimRules({ expect }: TestRunner, rule: Rule): void {
     expect(open().claim(KEY)).toBe(false)
   })
 
-  rule("an attempt is not claimed after a later one of its turn", (open) => {
+  rule("an attempt is not claimed after a later one of its lock", (open) => {
     const journal = open()
     journal.claim(KEY)
 
@@ -67,7 +67,7 @@ function claimRules({ expect }: TestRunner, rule: Rule): void {
     expect(journal.claim(LATER)).toBe(true)
   })
 
-  rule("a row of another turn, generation or epoch does not prevent an attempt", (open) => {
+  rule("a row of another lock, generation or epoch does not prevent an attempt", (open) => {
     const journal = open()
     journal.claim(LATER)
 
@@ -122,7 +122,7 @@ function latestRules({ expect }: TestRunner, rule: Rule): void {
     expect(open().claimedAt?.(LATER) ?? null).toBe(null)
   })
 
-  rule("the latest attempt of a turn is known, and no other turn's", (open) => {
+  rule("the latest attempt of a lock is known, and no other lock's", (open) => {
     const journal = open()
     journal.claim(EARLIER)
     journal.void(KEY)
@@ -146,7 +146,7 @@ function intentRules({ expect }: TestRunner, rule: Rule): void {
     expect(open().intends("q", "run.1")).toBe(true)
   })
 
-  rule("an intent stays until its turn is voided, and also after a refused void", (open) => {
+  rule("an intent stays until its lock is voided, and also after a refused void", (open) => {
     const journal = open()
     journal.intend("p", "run.1")
     journal.void(KEY)

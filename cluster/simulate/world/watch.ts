@@ -58,7 +58,7 @@ export interface SimulatedMember {
    * Crashes the refresh worker during a request. If the worker isn't a separate process, the
    * application crashes too.
    */
-  crashCourier(): void
+  crashRefreshWorker(): void
   /** Crashes the machine, with all its processes. */
   crashMachine(): void
   /**

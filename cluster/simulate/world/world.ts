@@ -44,7 +44,7 @@ export interface WorldOptions {
   /**
    * True if the refresh worker is a separate process, and so survives a crash of its application.
    */
-  readonly courierSurvives: boolean
+  readonly workerSurvives: boolean
   readonly lastResort: LastResort
   /** @defaultValue "proof" */
   readonly fallback?: Fallback | undefined
@@ -108,7 +108,7 @@ export const CLUSTER: string = "5eed".repeat(8)
 const FIRST_WITNESS_AT = 100
 const CODEC_EVERY = 8
 /** How many promises may follow one another after an event, with a margin. */
-const SETTLING_TURNS = 24
+const SETTLING_TICKS = 24
 /** If promises still don't settle after this many rounds, there is an endless loop. */
 const SETTLING_ROUNDS_MAX = 1_000
 
@@ -204,7 +204,7 @@ class Simulation implements World, ProfileWorld {
   }
 
   #profile(at: number, identity: Identity, founders: MembersFile): Profile {
-    const { clocks, courierSurvives, lastResort, real = true } = this.#options
+    const { clocks, workerSurvives, lastResort, real = true } = this.#options
     const { fallback = "proof", idleLimitMs = 0, pacing = DEFAULT_RAFT_TIMING } = this.#options
     for (const from of [0, KEY_BYTES]) this.watch.madeKey?.(secretOf(at).subarray(from))
     const profile: Profile = new Profile(this, {
@@ -214,7 +214,7 @@ class Simulation implements World, ProfileWorld {
       founders,
       clock: clocks?.[at] ?? { skewMs: 0, drift: 0, countsSleep: false },
       pacing,
-      courierSurvives,
+      workerSurvives,
       // As in `open-profile.ts`, a standby login never risks a replay.
       lastResort: at < 0 ? "ask" : lastResort,
       fallback,
@@ -280,7 +280,7 @@ class Simulation implements World, ProfileWorld {
       this.#stirred = false
       rounds += 1
       invariant(rounds < SETTLING_ROUNDS_MAX, `promises never settle at ${this.scheduler.nowMs} ms`)
-      for (let lock = 0; lock < SETTLING_TURNS; lock += 1) await Promise.resolve()
+      for (let tick = 0; tick < SETTLING_TICKS; tick += 1) await Promise.resolve()
     } while (this.#stirred)
   }
 }

@@ -16,7 +16,7 @@ async function withoutQuorum(options: ClusterOptions = {}): Promise<Cluster> {
 /** Each returns a cluster whose member 0 sends its token only because the user accepts the risk. */
 const SITUATIONS: Readonly<Record<string, () => Promise<Cluster>>> = {
   "without a quorum": withoutQuorum,
-  "of a turn in doubt": async () => {
+  "of a lock in doubt": async () => {
     const cluster = await Cluster.loggedIn({ members: 1 })
     cluster.world.setRoute({ requestLost: 1 })
     cluster.demand(0, true)

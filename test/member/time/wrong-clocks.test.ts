@@ -24,7 +24,7 @@ const LIFE = 2 * MINUTE
  * no event that would run them.
  */
 async function settled(): Promise<void> {
-  for (let lock = 0; lock < 24; lock += 1) await Promise.resolve()
+  for (let tick = 0; tick < 24; tick += 1) await Promise.resolve()
 }
 
 /**
@@ -50,7 +50,7 @@ class Account {
       voters: members,
       policy: { type: "strict" },
       lifetimeSeconds: LIFE / 1_000,
-      courierSurvives: true,
+      workerSurvives: true,
       lastResort: "ask",
       watch: {
         ...IGNORE_ALL,

@@ -6,7 +6,7 @@ const REFRESH_TIMES_MAX = 10_000
 
 export type Ending = "refreshed" | "replayed" | "rejected" | "turned-away" | "failed"
 
-export interface Ledger {
+export interface Tally {
   /** Returns the token's number. A new token gets a new one. */
   numberOf(refreshToken: string): number
   knows(refreshToken: string): number | undefined
@@ -27,7 +27,7 @@ export interface Ledger {
   counters(): AuthorizationServerCounters
 }
 
-export function createLedger(): Ledger {
+export function createTally(): Tally {
   const numbers = new Map<string, number>()
   const posts = new Map<number, number>()
   const reached = new Map<number, number>()
