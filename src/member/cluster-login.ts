@@ -20,7 +20,7 @@ import type { AppliedEntry } from "./state/state-machine.ts"
 
 export interface ClusterLoginOptions {
   /** Plans and performs the refreshes, and serves the callers. */
-  readonly runner: LoginRunner
+  readonly loginRunner: LoginRunner
   /** Before a refresh, asks the other members whether they have a newer pair. */
   readonly peerCheck: PeerCheck
   /** Tells the other members of a logout, also without a quorum. */
@@ -38,7 +38,7 @@ export class ClusterLogin {
   readonly finalResults: PostRemovalResults
   readonly logout: ClusterLogout
   readonly peerCheck: PeerCheck
-  readonly runner: LoginRunner
+  readonly loginRunner: LoginRunner
   readonly pendingRevocations: PendingRevocations
   readonly #options: ClusterLoginOptions
   #usesUncommittedPair = false
@@ -48,13 +48,13 @@ export class ClusterLogin {
     this.finalResults = options.finalResults
     this.logout = options.logout
     this.peerCheck = options.peerCheck
-    this.runner = options.runner
+    this.loginRunner = options.loginRunner
     this.pendingRevocations = options.pendingRevocations
   }
 
   /** Called after each step of the planner. Wakes Raft if the planner waits for a leader. */
   decided(): void {
-    const { effectRunner, planner, sender } = this.runner
+    const { effectRunner, planner, sender } = this.loginRunner
     const wasUsing = this.#usesUncommittedPair
     this.#usesUncommittedPair = planner.uncommittedPair !== null
     // If the log has another pair instead, this member's may have replaced that one at the server.
@@ -68,11 +68,11 @@ export class ClusterLogin {
 
   async start(): Promise<void> {
     const { isShortLived, replicatedLog } = this.#options
-    this.runner.decide({ type: "wake" })
+    this.loginRunner.decide({ type: "wake" })
     replicatedLog.parts.snapshots.scheduleCleanUp()
     // A short command exits before the server has responded.
     if (isShortLived !== true) this.pendingRevocations.start()
-    await this.runner.effectRunner.offerFoundPairs()
+    await this.loginRunner.effectRunner.offerFoundPairs()
   }
 
   /** Cancels the timers that would start a refresh or a revocation. */
@@ -80,57 +80,62 @@ export class ClusterLogin {
     this.pendingRevocations.stop()
     this.peerCheck.stop()
     this.logout.stop()
-    this.runner.stopWakeUps()
+    this.loginRunner.stopWakeUps()
   }
 
   /** A removed member has handed in the result of its last refresh. */
   finalResultReceived(from: MemberId, result: ResultEntry): void {
     if (this.finalResults.accepts(from, result))
-      this.runner.decide({ type: "found-pairs", results: [result] })
+      this.loginRunner.decide({ type: "found-pairs", results: [result] })
   }
 
   // -- events of the log: see `LogListener` -----------------------------------------------------
 
   written(entry: Entry, read: SignedEntry | null): void {
-    this.runner.targets.entryWritten(entry, read)
-    this.runner.sender.entryWritten(entry.index, read?.entry)
+    this.loginRunner.targets.entryWritten(entry, read)
+    this.loginRunner.sender.entryWritten(entry.index, read?.entry)
   }
 
   applied(applied: AppliedEntry, ours: boolean): void {
     const { runner, stateMachine } = this.#options.replicatedLog.parts
     const { entry, verdict } = applied
     if (entry.type === "logout" && verdict.type === "applied")
-      this.runner.commands.logoutCommitted(entry.epoch)
-    this.runner.applied(applied, ours)
+      this.loginRunner.commands.logoutCommitted(entry.epoch)
+    this.loginRunner.applied(applied, ours)
     if (runner.status.role !== "leader" || !isPairFromRemovedMember(applied, stateMachine.state))
       return
     // The removed member knows the tokens of this pair, so the leader has it refreshed.
     const { epoch, pair } = stateMachine.state
-    this.runner.decide({ type: "demand", epoch, generation: pair?.generation ?? 0, force: false })
+    this.loginRunner.decide({
+      type: "demand",
+      epoch,
+      generation: pair?.generation ?? 0,
+      force: false,
+    })
   }
 
   restored(): void {
     const { state } = this.#options.replicatedLog.parts.stateMachine
-    this.runner.targets.stateChanged()
-    this.runner.decide({ type: "restored", state })
+    this.loginRunner.targets.stateChanged()
+    this.loginRunner.decide({ type: "restored", state })
   }
 
   /** A pair that this member has received for the current one is better than any replacement. */
   replacementFound(result: ResultEntry): void {
     const { pair } = this.#options.replicatedLog.parts.stateMachine.state
-    if (!this.runner.planner.hasSuccessorOf(pair))
-      this.runner.decide({ type: "found-pairs", results: [result] })
+    if (!this.loginRunner.planner.hasSuccessorOf(pair))
+      this.loginRunner.decide({ type: "found-pairs", results: [result] })
   }
 
   compacted(): void {
-    this.runner.commands.snapshotSaved()
+    this.loginRunner.commands.snapshotSaved()
     // A response for the current pair is left in the journal, and the log may lack the pair in it.
-    if (this.runner.forgetHistory()) void this.runner.effectRunner.offerFoundPairs()
+    if (this.loginRunner.forgetHistory()) void this.loginRunner.effectRunner.offerFoundPairs()
   }
 
   batchDone(): void {
-    this.runner.commands.progress(this.#options.replicatedLog.parts.runner.status.quorum)
+    this.loginRunner.commands.progress(this.#options.replicatedLog.parts.runner.status.quorum)
     this.peerCheck.pairChanged()
-    this.runner.updateStage()
+    this.loginRunner.updateStage()
   }
 }

@@ -27,7 +27,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   const { clock } = context
   const { snapshots } = replicatedLog.parts
   const { gracefulLeave } = membership
-  const login = member.login.runner
+  const login = member.login.loginRunner
   let closing: Promise<void> | null = null
   let kickAtMs = -Infinity
   const demand: Coordinator["demand"] = (wanted) => {

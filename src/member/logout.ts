@@ -49,7 +49,7 @@ export interface ClusterLogoutOptions {
   readonly storage: Storage
   readonly transport: Transport
   readonly carryOver: { readDisk(): StateMachine }
-  readonly login: LoginRunner
+  readonly loginRunner: LoginRunner
   readonly replicatedLog: ReplicatedLog
   readonly statusChanged: () => void
   /** Called when a peer knows of the logout of this epoch. */
@@ -85,18 +85,19 @@ export class ClusterLogout {
    * @throws QuorateError `DECLINED` if this member may not log out; kind `store`.
    */
   async logOut(revokes: boolean): Promise<void> {
-    const { identity, login, proposals, replicatedLog, self } = this.#options
+    const { identity, loginRunner, proposals, replicatedLog, self } = this.#options
     const { server, stateMachine, transport } = this.#options
     const { state } = stateMachine
-    login.commands.logoutRequested()
+    loginRunner.commands.logoutRequested()
     const disk = this.#options.carryOver.readDisk().state
     const newest = this.#newestLogin(disk)
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
     if (newest !== null) throwIfForbiddenHere("log out", stateMachine.devices())
-    if (disk.members.length > 1 && isFullMember(disk, self)) login.commands.withholdEarlierLogins()
+    if (disk.members.length > 1 && isFullMember(disk, self))
+      loginRunner.commands.withholdEarlierLogins()
     if (newest === null && !mayOthersHaveOwn)
-      return login.commands.progress(replicatedLog.hasQuorum)
+      return loginRunner.commands.progress(replicatedLog.hasQuorum)
     // A peer may have logged in for itself since it last confirmed.
     this.#confirmed.clear()
     const hadQuorum = replicatedLog.hasQuorum
@@ -108,7 +109,7 @@ export class ClusterLogout {
     // An idle connection may lead to a machine that is asleep or has moved.
     transport.kick()
     const isDecided = (): boolean =>
-      login.commands.isLogoutOrdered && (newest === null || stateMachine.state.epoch > epoch)
+      loginRunner.commands.isLogoutOrdered && (newest === null || stateMachine.state.epoch > epoch)
     const isConfirmed = (): boolean => this.#awaited().every((id) => this.#hasConfirmed(id, epoch))
     const ignore = (): void => {}
     await proposals
@@ -116,7 +117,7 @@ export class ClusterLogout {
       .catch(ignore)
     // A login that follows would be rejected if this entry overtook it.
     await proposals.until(() => isDecided() || !replicatedLog.hasQuorum).catch(ignore)
-    login.updateStage()
+    loginRunner.updateStage()
   }
 
   /** A command may not have connected yet, and can tell nobody after it has exited. */
@@ -130,9 +131,9 @@ export class ClusterLogout {
 
   /** Whether the peer has confirmed the logout. Undefined if this member isn't logged out. */
   isLoggedOut(id: MemberId): boolean | undefined {
-    const { login, self, stateMachine } = this.#options
+    const { loginRunner, self, stateMachine } = this.#options
     const { epoch, pair } = stateMachine.state
-    if (id === self || epoch === 0 || (pair !== null && !login.commands.isLoggedOut()))
+    if (id === self || epoch === 0 || (pair !== null && !loginRunner.commands.isLoggedOut()))
       return undefined
     const ended = pair === null ? epoch - 1 : epoch
     return this.#hasConfirmed(id, Math.max(ended, this.#notice?.epoch ?? 0))
@@ -211,13 +212,13 @@ export class ClusterLogout {
   }
 
   #logOutHere(epoch: Epoch, revokes: boolean): void {
-    const { login, replicatedLog, stateMachine, statusChanged } = this.#options
-    const isSecond = stateMachine.state.pair === null && epoch > login.commands.loggedOutEpoch
+    const { loginRunner, replicatedLog, stateMachine, statusChanged } = this.#options
+    const isSecond = stateMachine.state.pair === null && epoch > loginRunner.commands.loggedOutEpoch
     try {
-      login.commands.logOutHere(epoch, revokes, replicatedLog.hasQuorum)
+      loginRunner.commands.logOutHere(epoch, revokes, replicatedLog.hasQuorum)
     } finally {
-      login.tokenChanged()
-      login.updateStage()
+      loginRunner.tokenChanged()
+      loginRunner.updateStage()
       // Neither the token nor the stage changes.
       if (isSecond) statusChanged()
     }

@@ -67,7 +67,7 @@ export class Member {
   }
 
   status(): ClusterStatus {
-    return this.statusReport.status(this.login.runner.stage(), this.login.runner.token())
+    return this.statusReport.status(this.login.loginRunner.stage(), this.login.loginRunner.token())
   }
 
   // -- start and stop ---------------------------------------------------------------------------
@@ -100,12 +100,12 @@ export class Member {
         if (membership.isRemoved) return
         if (program !== undefined) peers.rememberProgram(id, program)
         this.#parts.receiver.peer(id, up)
-        login.runner.emit({ type: "member", id, connected: up })
+        login.loginRunner.emit({ type: "member", id, connected: up })
       },
       refused: (reason, key) => {
         logClosedConnection(log, reason, key)
         if (key !== undefined) peers.refused(reason, key)
-        login.runner.updateStage()
+        login.loginRunner.updateStage()
       },
       unreachable: (key, codes) => peers.dialFailed(key, codes),
       dismissed: (by) => {
@@ -127,7 +127,7 @@ export class Member {
     this.#stopUnits()
     this.membership.rejoin.stop()
     this.#cancelReopen()
-    this.login.runner.close()
+    this.login.loginRunner.close()
     await this.#parts.transport.close()
     this.#parts.worker.close()
     this.#parts.storage.close()
@@ -144,21 +144,21 @@ export class Member {
     this.#stopUnits()
     void this.#parts.transport.close()
     if (this.#parts.run.isDiskFull) this.#reopenLater()
-    this.login.runner.end(known)
+    this.login.loginRunner.end(known)
   }
 
   /** This member has lost its log. It must not vote or refresh until it is admitted again. */
   logLost(): void {
     this.#parts.log?.info("not voting until another member readmits this one")
     this.#stopUnits()
-    this.login.runner.updateStage()
+    this.login.loginRunner.updateStage()
   }
 
   /** This member was removed from the cluster. */
   removed(): void {
     this.#stopUnits()
     void this.login.finalResults.start(() => Promise.resolve())
-    this.login.runner.end(deviceRemovedError())
+    this.login.loginRunner.end(deviceRemovedError())
   }
 
   #stopUnits(): void {
@@ -187,7 +187,7 @@ export class Member {
     this.#parts.log?.info("the machine is about to sleep")
     // The application announces sleeps, so it will also announce the next one.
     this.#parts.run.handsOver = true
-    this.login.runner.effectRunner.pauseForSleep()
+    this.login.loginRunner.effectRunner.pauseForSleep()
   }
 
   /** Called when the system reports that the machine woke up or has other addresses. */
@@ -205,10 +205,10 @@ export class Member {
     const { context, log, transport } = this.#parts
     const { runner, voting } = this.replicatedLog.parts
     log?.info("resumed from sleep, or the network changed")
-    this.login.runner.effectRunner.resume()
+    this.login.loginRunner.effectRunner.resume()
     this.login.peerCheck.woke()
     voting.memberStays(context.self)
-    this.login.runner.decide({ type: "resumed" })
+    this.login.loginRunner.decide({ type: "resumed" })
     runner.input({ type: "resumed" })
     this.#parts.storageWitness?.woke()
     transport.kick()

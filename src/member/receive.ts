@@ -34,7 +34,7 @@ export interface MessageReceiverOptions {
   readonly trust: Trust
   readonly versionAnnouncer: VersionAnnouncer
   readonly voting: Voting
-  readonly login: LoginRunner
+  readonly loginRunner: LoginRunner
   readonly logout: ClusterLogout
   readonly peerCheck: PeerCheck
   /** The store failed. The member has to stop. */
@@ -60,7 +60,7 @@ export class MessageReceiver {
   }
 
   message(from: MemberId, message: WireMessage): void {
-    const { addressBook, login, peers, rejoin, runner, sleep, stateMachine, trust, voting } =
+    const { addressBook, loginRunner, peers, rejoin, runner, sleep, stateMachine, trust, voting } =
       this.#options
     sleep.check()
     peers.heard(from)
@@ -82,7 +82,7 @@ export class MessageReceiver {
     }
     if (message.type === "need") {
       const { target, ...wanted } = message
-      return login.targets.demand({ ...wanted, force: false, target: target ?? undefined })
+      return loginRunner.targets.demand({ ...wanted, force: false, target: target ?? undefined })
     }
     if (message.type === "leads") {
       if (trust.mayLead(from)) {
@@ -96,7 +96,7 @@ export class MessageReceiver {
     // signed it.
     if (message.type === "show" && !stateMachine.verifies(message.result)) return
     if (message.type === "newest") this.#receiveVersion(from, message)
-    login.decide({ type: "message", from, message })
+    loginRunner.decide({ type: "message", from, message })
   }
 
   /**
@@ -125,10 +125,10 @@ export class MessageReceiver {
   }
 
   #receiveVersion(from: MemberId, message: Extract<WireMessage, { type: "newest" }>): void {
-    const { failed, login, trust, versionAnnouncer } = this.#options
+    const { failed, loginRunner, trust, versionAnnouncer } = this.#options
     trust.versionAnnounced(from, message)
     try {
-      if (versionAnnouncer.received(from, message)) login.timeChanged()
+      if (versionAnnouncer.received(from, message)) loginRunner.timeChanged()
     } catch (error) {
       failed(error)
     }

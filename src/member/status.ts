@@ -175,10 +175,10 @@ export class StatusReport {
     const leaderSeenMs = raft.leaderSeenAt
     const learner = raft.config.learners.includes(self)
     const role = raft.role === "pre-candidate" ? "candidate" : raft.role
-    const { loggedOutEpoch } = login.runner.commands
+    const { loggedOutEpoch } = login.loginRunner.commands
     const isHardened = levelOf(state) >= 2
     return {
-      ...loginStatus(view, since, token, login.runner.commands.provider(), this.#nextMs(view)),
+      ...loginStatus(view, since, token, login.loginRunner.commands.provider(), this.#nextMs(view)),
       quorum: replicatedLog.hasQuorum && !run.hasStopped && !oldDisk.isWaiting,
       leader: replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
@@ -250,13 +250,13 @@ export class StatusReport {
 
   #view(): LoginView {
     const { lastResort, login, peers, runner, self, server, stateMachine } = this.#options
-    const { planner } = login.runner
+    const { planner } = login.loginRunner
     const holder = stateMachine.state.lock?.holder ?? self
     const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
     // Without a quorum the holder sends nothing, whatever it has said.
     const holderResends = runner.status.quorum ? resends : undefined
     return {
-      at: login.runner.now(),
+      at: login.loginRunner.now(),
       holderResends,
       planner,
       server,
@@ -286,7 +286,7 @@ export class StatusReport {
 
   /** The state of the log, but with the known members and the pair that callers get here. */
   #stateInUse(): ClusterState {
-    const { commands, planner } = this.#options.login.runner
+    const { commands, planner } = this.#options.login.loginRunner
     const { state } = this.#options.stateMachine
     const isLoggedOut = commands.isLoggedOut() || commands.isWithheld()
     const pair = isLoggedOut ? null : (planner.uncommittedPair ?? state.pair)

@@ -24,5 +24,5 @@ export interface PlannerParts {
 
 /** Until when another process of this member handles the refresh lock. See `PlannerOptions`. */
 export function handledElsewhereUntil({ options }: PlannerParts, lock: RefreshLock | null): number {
-  return (lock && options.elsewhereUntil?.(lock)) ?? -Infinity
+  return lock === null ? -Infinity : options.elsewhereUntil(lock)
 }

@@ -157,9 +157,9 @@ export interface PlannerOptions {
   /**
    * Returns until when another process of this member may be using the refresh lock, on the
    * monotonic clock. After that, the journal shows what happened to the lock, as after a restart.
-   * Absent if a member has only one process.
+   * `-Infinity` if there is no such process.
    */
-  readonly elsewhereUntil?: ((lock: RefreshLock) => number) | undefined
+  readonly elsewhereUntil: (lock: RefreshLock) => number
   /**
    * Returns a short name of the network in which this device is (`refusals.ts`). Absent if it isn't
    * known.
@@ -170,11 +170,11 @@ export interface PlannerOptions {
    * Null means at any time. Absent if every server allows it at any time.
    */
   readonly refreshableFromMs?: ((pair: TokenPair) => number | null) | undefined
-  /** Returns the state with the replay policy to plan by. Absent if that is the configured one. */
-  readonly planned?: ((state: ClusterState) => ClusterState) | undefined
+  /** Returns the state with the replay policy to plan by. */
+  readonly planned: (state: ClusterState) => ClusterState
   /**
-   * Returns in which order this process refreshes, compared with the other processes of its member.
-   * Absent if the order of the members decides.
+   * Returns this process's place among all that refresh the login: the members of a cluster, or the
+   * processes of a fleet.
    */
-  readonly queueRank?: (() => QueueRank) | undefined
+  readonly queueRank: (leader: MemberId | null, members: ClusterState["members"]) => QueueRank
 }

@@ -2,6 +2,7 @@
 
 import { seededRandom } from "../../../../src/core/base/random.ts"
 import { RefreshPlanner } from "../../../../src/core/refresh/planner/planner.ts"
+import { queueRankOf } from "../../../../src/core/refresh/planner/schedule.ts"
 import type {
   PlannerEffect,
   PlannerInput,
@@ -44,7 +45,16 @@ export class Bench {
   ) {
     this.#state = initial
     this.planner = new RefreshPlanner(
-      { self, lastResort: "resend", fallback: "proof", idleLimitMs: 0, ...options },
+      {
+        self,
+        lastResort: "resend",
+        fallback: "proof",
+        idleLimitMs: 0,
+        elsewhereUntil: () => -Infinity,
+        planned: (logState) => logState,
+        queueRank: (heard, members) => queueRankOf(self, heard, members),
+        ...options,
+      },
       initial,
       seededRandom(7),
       0,
