@@ -9,6 +9,8 @@ import { timeOfDayText } from "./text.ts"
 const SILENT_MS = 1_000
 /** Every refresh waits for the authorization server, so mention that later (ms). */
 const SERVER_MS = 3_000
+/** A storage witness needs a read and up to four writes to make a quorum and a refresh (ms). */
+const STORAGE_MS = 10_000
 const LOOK_MS = 250
 /** How long closing may take, in ms. */
 const CLOSING_MS = 10_000
@@ -54,7 +56,11 @@ function waitsFor(status: ClusterStatus): Reason | null {
   const others = members.filter(({ self }) => !self)
   if (!quorum && others.length > 0) {
     const silent = others.filter(({ connected }) => !connected)
-    return { text: `trying to reach ${quotedNames(silent.length > 0 ? silent : others)}` }
+    const hasStorage = status.storageWitness === "ok" || status.storageWitness === "pending"
+    return {
+      text: `trying to reach ${quotedNames(silent.length > 0 ? silent : others)}`,
+      afterMs: hasStorage ? STORAGE_MS : SILENT_MS,
+    }
   }
   const refreshing = members.find(({ id }) => id === holder)
   // A restored device holds the lock only as a precaution, and has sent nothing.

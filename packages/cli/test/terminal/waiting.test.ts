@@ -59,6 +59,14 @@ test.each([
   expect(toldAfter(60_000, status)).toEqual([text])
 })
 
+test.each(["ok", "pending"])("a storage witness that is %s gets time to respond", (state) => {
+  const members = [DESK, member("laptop", { connected: false })]
+  const status = { quorum: false, members, storageWitness: state }
+  expect(toldAfter(9_000, status)).toEqual([])
+  expect(toldAfter(60_000, status)).toEqual(['trying to reach "laptop"'])
+  expect(toldAfter(2_000, { ...status, storageWitness: "denied" })).toHaveLength(1)
+})
+
 test("a command that opens several sessions mentions each reason once", () => {
   const notes: string[] = []
   const output = { json: false, note: (text: string) => void notes.push(text) }
