@@ -8,9 +8,8 @@ import { join } from "node:path"
 
 export type Tier = "quick" | "gate" | "full"
 
-/** The tags that a test must and must not have. */
+/** The tags that a test must not have. */
 export interface TagFilter {
-  readonly anyOf?: readonly string[]
   readonly noneOf: readonly string[]
 }
 
@@ -38,13 +37,11 @@ export function testFiles(root: string): ReadonlyMap<string, Tier> {
   )
 }
 
-export function isSelected(tags: readonly string[], { anyOf, noneOf }: TagFilter): boolean {
-  const has = (tag: string): boolean => tags.includes(tag)
-  return (anyOf?.some(has) ?? true) && !noneOf.some(has)
+export function isSelected(tags: readonly string[], { noneOf }: TagFilter): boolean {
+  return !noneOf.some((tag) => tags.includes(tag))
 }
 
 /** The same filter as Vitest's `--tags-filter` takes it. */
-export function expressionOf({ anyOf, noneOf }: TagFilter): string {
-  const required = anyOf === undefined ? [] : [`(${anyOf.join(" || ")})`]
-  return [...required, ...noneOf.map((tag) => `!${tag}`)].join(" && ")
+export function expressionOf({ noneOf }: TagFilter): string {
+  return noneOf.map((tag) => `!${tag}`).join(" && ")
 }

@@ -1,23 +1,22 @@
 /**
- * Runs a tier of the tests (`test-tiers.ts`): the quick one, `--gate` or `--full`. The parts run one
- * after the other, because each of them uses all processors. The output ends with the slowest files,
- * the skipped tests, a command that repeats each failed test, and the totals.
+ * Runs a tier of the tests (`test-tiers.ts`): the quick one, `--gate` or `--full`. The output ends
+ * with the slowest files, the skipped tests, a command that repeats each failed test, and the totals.
  *
  * Usage: node scripts/test.ts [--gate | --full] [WORD]...
  * With words, it runs only the tier's test files whose path contains one of them.
  */
 
 import { spawn } from "node:child_process"
-import { randomInt } from "node:crypto"
+import { randomInt, randomUUID } from "node:crypto"
 import { globSync, mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { availableParallelism, tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 
 import { unableHere } from "../test/external/programs.ts"
 import { installOthers } from "../test/process/registry.ts"
 import { type Counted, counted, NOTHING, reporterArgs, type Run, summary } from "./test-report.ts"
-import { expressionOf, isSelected, type TagFilter, testFiles, type Tier } from "./test-tiers.ts"
+import { expressionOf, type TagFilter, testFiles, type Tier } from "./test-tiers.ts"
 
 const ROOT = join(import.meta.dirname, "..")
 const VITEST = join(ROOT, "node_modules/vitest/vitest.mjs")
@@ -79,7 +78,7 @@ async function tests(
 ): Promise<void> {
   // Without files, Vitest would run all.
   if (files.length === 0) return
-  const report = join(reports, String(results.length))
+  const report = join(reports, randomUUID())
   const args = [
     ...reporterArgs(report),
     "--tags-filter",
@@ -104,31 +103,24 @@ function without(files: readonly string[], pattern: string, reason: string): rea
   return files.filter((path) => !unable.includes(path))
 }
 
-async function quick(): Promise<void> {
-  if (isWhole) await script("npm run check")
-  const files = filesOf("quick")
+/** Runs the checks, and the tests of these files, which include those of the quick tier. */
+async function checksAndTests(files: readonly string[], filter: TagFilter): Promise<void> {
   // The core must reach its coverage by its own tests, so they run apart from the others.
-  const core = files.filter((path) => path.startsWith("test/core/"))
-  await tests(core, QUICK, ...(isWhole ? ["--coverage"] : []))
+  const core = filesOf("quick").filter((path) => path.startsWith("test/core/"))
+  // The core's tests never wait, and the checks use what Vitest's start and report leave idle.
+  const workers = `--maxWorkers=${availableParallelism()}`
+  await Promise.all([
+    isWhole && script("npm run check"),
+    tests(core, filter, workers, ...(isWhole ? ["--coverage"] : [])),
+  ])
   await tests(
     files.filter((path) => !core.includes(path)),
-    QUICK,
+    filter,
   )
 }
 
-/** Runs the tests of `filter` that the quick tier has left out of its files, and those of `files`. */
-async function rest(files: readonly string[], filter: TagFilter): Promise<void> {
-  const leftOut: TagFilter = { ...filter, anyOf: ["long", "full"] }
-  const loaded = results
-    .flatMap((part) => part.files)
-    .filter((file) => file.tests.some(({ tags }) => isSelected(tags, leftOut)))
-    .map(({ path }) => path)
-  await tests(loaded, leftOut)
-  await tests(files, filter)
-}
-
 async function full(): Promise<void> {
-  let files = filesOf("gate", "full")
+  let files = filesOf("quick", "gate", "full")
   for (const { packages, tests: pattern } of unableHere()) {
     files = without(files, pattern, `needs these Debian packages: ${packages.join(" ")}`)
   }
@@ -136,7 +128,7 @@ async function full(): Promise<void> {
     files = without(files, "test/process/others/*.test.ts", "needs the npm registry")
   }
   const external = files.filter((path) => path.startsWith("test/external/"))
-  await rest(
+  await checksAndTests(
     files.filter((path) => !external.includes(path)),
     FULL,
   )
@@ -153,9 +145,9 @@ process.once("exit", () => rmSync(reports, { recursive: true }))
 // The terminal sends the signal to all programs. This one waits until the running part has ended.
 process.once("SIGINT", () => (process.exitCode = STOPPED))
 
-await quick()
 if (flags.full === true) await full()
-else if (flags.gate === true) await rest(filesOf("gate"), GATE)
+else if (flags.gate === true) await checksAndTests(filesOf("quick", "gate"), GATE)
+else await checksAndTests(filesOf("quick"), QUICK)
 
 if (results.every(({ failed, files, skipped }) => [failed, files, skipped].flat().length === 0)) {
   process.stderr.write(`No test file of this tier has ${words.join(" or ")} in its path.\n`)

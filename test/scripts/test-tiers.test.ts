@@ -29,14 +29,14 @@ test("the tests of the packages have a tier, and those of installed packages hav
   expect(paths.filter((path) => path.includes("node_modules"))).toEqual([])
 })
 
-test("a filter selects a test that has any of the required tags, and none of the others", () => {
-  const filter = { anyOf: ["a", "b"], noneOf: ["c"] }
+test("a filter selects a test that has none of its tags", () => {
+  const filter = { noneOf: ["b", "c"] }
 
-  expect(expressionOf(filter)).toBe("(a || b) && !c")
-  expect([["b"], ["a", "c"], []].map((tags) => isSelected(tags, filter))).toEqual([
+  expect(expressionOf(filter)).toBe("!b && !c")
+  expect([["a"], ["a", "c"], []].map((tags) => isSelected(tags, filter))).toEqual([
     true,
     false,
-    false,
+    true,
   ])
 })
 
