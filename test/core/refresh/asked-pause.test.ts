@@ -1,6 +1,6 @@
 /** A server may ask for a longer pause than an entry of the log can hold. */
 
-import { expect, test } from "vitest"
+import { assert, expect, test } from "vitest"
 
 import { classify } from "../../../src/core/oauth/answers/outcome.ts"
 import {
@@ -66,7 +66,7 @@ test("the log says an hour, as released programs require, and the cause has the 
     delayMs: LOGGED_PAUSE_MS_MAX,
     notBeforeMs: ANSWERED_MS + HOUR_MS,
   })
-  if (retry === null) return
+  assert(retry !== null)
   const report = { type: "retry-later", ...retry } as const
   const entry = { type: "report", lock: 1, holder: "a.1", report } as const
   expect(decodeEntry(encodeEntry(entry))).toEqual(entry)
