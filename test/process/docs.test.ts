@@ -72,6 +72,12 @@ const PAGES_WITH_COMMANDS = PAGES.filter((path) => examplesOf(path).length > 0)
 /** Ends an example that hangs. One that installs the package can take minutes on a busy machine. */
 const EXAMPLE_MS = 240_000
 
+/** The run's caches of compiled code. Without them each command would compile itself anew. */
+const CACHES = {
+  NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
+  XDG_CACHE_HOME: process.env["XDG_CACHE_HOME"],
+}
+
 let packages = ""
 let registry: LoopbackRegistry
 
@@ -112,6 +118,7 @@ test.for(PAGES_WITH_COMMANDS)("the commands in %s work as described", async (pat
   if (!examples.some(({ text }) => /quorate init (?!--account)/.test(text))) await one.loggedIn()
   onTestFinished(() => endAll(one))
   const env = {
+    ...CACHES,
     PATH: [bin, process.env["PATH"]].join(delimiter),
     HOME: home,
     WORLD: one.directory,
@@ -266,7 +273,7 @@ test("the quickstart forms a cluster of three, which refreshes after one member 
   const guarded = `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script}`
   const { stdout } = await promisify(execFile)("bash", ["-c", guarded], {
     cwd: ROOT,
-    env: { ...env, BROWSER: browser },
+    env: { ...env, ...CACHES, BROWSER: browser },
     timeout: 240_000,
   })
 

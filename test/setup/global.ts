@@ -46,7 +46,9 @@ export function setup(): (() => Promise<void>) | undefined {
   const above = realpathSync.native(process.platform === "darwin" ? "/tmp" : tmpdir())
   const temporary = mkdtempSync(join(above, RUN_PREFIX))
   for (const name of Object.keys(process.env)) if (NOT_PASSED.test(name)) delete process.env[name]
-  Object.assign(process.env, { ...AT_HOME, [VARIABLE]: temporary })
+  // With a cache in each home, the command would compile its code anew in each test.
+  const cache = { XDG_CACHE_HOME: join(temporary, "cache") }
+  Object.assign(process.env, { ...AT_HOME, ...cache, [VARIABLE]: temporary })
   useOwnHome()
   return () => {
     endUsersOf(temporary)

@@ -21,12 +21,12 @@ import { tryOrNull } from "../../../src/core/base/errors.ts"
 import { deskAndPhone } from "./devices.ts"
 import { lab, type Lab, type Running } from "./quorate.ts"
 
-/** All devices of a test share this folder, and those that are running write to it. */
-const NOTES = join(homedir(), ".local/state/quorate-notes")
+/** All devices of a test share this folder of its home, and those that are running write to it. */
+const NOTES = ".local/state/quorate-notes"
 
 /** Returns the paths of the notes about one profile, which must not be running. */
 function notesAbout(profile: string): readonly string[] {
-  const paths = globSync(join(NOTES, "*")).filter((path) =>
+  const paths = globSync(join(homedir(), NOTES, "*")).filter((path) =>
     tryOrNull(() => readFileSync(path, "utf8").includes(join(profile, "state.db"))),
   )
   expect(paths).not.toEqual([])
