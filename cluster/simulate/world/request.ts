@@ -12,9 +12,11 @@ import type { Sending, SendingEnd, SendingWatch, SimulatedMember } from "./watch
 
 /**
  * Faults on the network path to the authorization server. Each is a probability from 0 to 1, except
- * `slowMs`.
+ * the times.
  */
 export interface RouteFaults {
+  /** How much longer it takes to connect, in ms. */
+  readonly connectMs: number
   readonly refused: number
   readonly requestLost: number
   readonly replyLost: number
@@ -34,6 +36,7 @@ export interface RouteFaults {
 
 /** Nothing goes wrong on the way. */
 export const NO_ROUTE_FAULTS: RouteFaults = {
+  connectMs: 0,
   refused: 0,
   requestLost: 0,
   replyLost: 0,
@@ -94,7 +97,8 @@ export class SimulatedRequest<M = SimulatedMember> {
     this.#world = world
     this.#worker = worker
     this.#startedAtMs = worker.wallMs()
-    this.#after([1, 20], () => this.#connect())
+    const { connectMs } = world.route()
+    this.#after([connectMs + 1, connectMs + 20], () => this.#connect())
   }
 
   get sending(): Sending<M> {
@@ -159,7 +163,8 @@ export class SimulatedRequest<M = SimulatedMember> {
     const { status, body, headers, complete, isKept = false } = answer
     const later = headers.find(([name]) => name === "retry-after")?.[1]
     const retryAfterSeconds = later === undefined ? null : Number(later)
-    this.answer = { type: "answered", status, refreshToken, retryAfterSeconds, isKept }
+    const accessToken = complete ? /"access_token":"([^"]+)"/.exec(body)?.[1] : undefined
+    this.answer = { type: "answered", status, accessToken, refreshToken, retryAfterSeconds, isKept }
     this.#end(this.answer, {
       connected: true,
       bodySent: true,

@@ -104,6 +104,7 @@ export type SendingEnd =
   | {
       readonly type: "answered"
       readonly status: number
+      readonly accessToken?: string | undefined
       readonly refreshToken: string | null
       readonly retryAfterSeconds: number | null
       /** The server rejected the request, but the refresh token is still valid. */
