@@ -337,6 +337,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   pairChanged(): boolean {
     const { stateMachine } = this.#options
     this.sender.stateChanged()
+    this.offlineSender.stateChanged()
     this.#learnFromPair()
     const { pair } = stateMachine.state
     const isReadable = stateMachine.token !== null

@@ -6,6 +6,7 @@ import { describe, expect, test } from "vitest"
 
 import { randomBetween, seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
+import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { pick } from "../../cluster/simulate/world/pick.ts"
 import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
 
@@ -205,6 +206,27 @@ test.each([1, 2])(
     expect(cluster.world.server.counts.posts).toBe(sent)
   },
 )
+
+// Found by seed 9300003.
+test("after a new login, the old refresh token is not sent again even if the journal fails", async () => {
+  const coordinator: typeof TODAY.coordinator = ({ worker, ...options }) => {
+    const fence: typeof worker.fence = (key) => {
+      cluster.member(0).disk.plan(1, { type: "io-error", written: false })
+      worker.fence?.(key)
+    }
+    return TODAY.coordinator({ ...options, worker: { ...worker, fence } })
+  }
+  const cluster = await expired({ policy: grace(60), programs: [{ ...TODAY, coordinator }] })
+  cluster.world.setRoute({ replyLost: 1 })
+  await ask(cluster)
+  await cluster.until("it was sent", () => cluster.world.server.counts.posts === 1)
+
+  await cluster.login(0)
+  await cluster.runFor(60_000)
+
+  expect(cluster.status(0)).toMatchObject({ cause: "store_failed", epoch: 2 })
+  expect(cluster.world.server.counts.posts).toBe(1)
+})
 
 test("under reject, a rejection of the second request does not end the wait for the first one's response", async () => {
   const cluster = await expired({ policy: { type: "reject" } })

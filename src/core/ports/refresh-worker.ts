@@ -74,7 +74,9 @@ export interface RefreshWorker {
   ): Promise<SendResult>
   /**
    * The login was logged out or replaced while its request is in flight, so the refresh worker
-   * sends no second request.
+   * sends nothing more for it. A worker of this run is told even if the journal fails.
+   *
+   * @throws QuorateError kind `store`.
    */
   fence?(key: AttemptKey): void
   /**

@@ -75,6 +75,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
    */
   #failedUntilMs: number | null = null
   #isSending = false
+  #isWithdrawn = false
 
   constructor(options: DetachedRefreshWorkerOptions) {
     super(options)
@@ -103,10 +104,12 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   ): Promise<SendResult> {
     if (this.#isSending) return { type: "unsent", cause: "courier_busy" }
     this.#isSending = true
+    this.#isWithdrawn = false
     let answer: Exchange | null = null
     const keep = (exchange: Exchange): void => received((answer = exchange))
     try {
       const worker = await this.#ready()
+      if (this.#isWithdrawn) return { type: "unsent", cause: "not_claimed" }
       if (worker === null) return await super.send(key, request, keep)
       const order = { key, request, atMs: this.#options.clock.uptimeMs() }
       const refreshWorkerAnswer = await worker.send(order, keep)
@@ -134,6 +137,12 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
 
   override sends(token: TokenKey): number | null {
     return this.#isSending ? null : super.sends(token)
+  }
+
+  override fence(key: AttemptKey): void {
+    this.#isWithdrawn = true
+    this.#newestProcess?.withdraw()
+    super.fence(key)
   }
 
   override close(): void {
@@ -295,6 +304,10 @@ export class RefreshWorkerProcess {
       this.#receive = received
       this.#send({ type: "go", proxy: proxyOf(order.request.url), ...order })
     })
+  }
+
+  withdraw(): void {
+    this.#send({ type: "withdrawn" })
   }
 
   /**

@@ -53,6 +53,8 @@ export interface InlineRefreshWorkerOptions {
 export class InlineRefreshWorker implements RefreshWorker {
   readonly #options: InlineRefreshWorkerOptions
   #isSending = false
+  /** True if nothing more may be claimed for the current order. */
+  #isWithdrawn = false
   /** The responses that the journal hasn't taken yet. */
   #unrecorded: readonly AnsweredRequest[] = []
   #ahead: PreopenedConnection | undefined
@@ -79,6 +81,7 @@ export class InlineRefreshWorker implements RefreshWorker {
   ): Promise<SendResult> {
     if (!this.#acquire()) return { type: "unsent", cause: "courier_busy" }
     this.#isSending = true
+    this.#isWithdrawn = false
     try {
       return await this.#sendLocked(key, request, received)
     } catch {
@@ -121,9 +124,11 @@ export class InlineRefreshWorker implements RefreshWorker {
   }
 
   fence(key: AttemptKey): void {
-    // This doesn't need the lock, which the refresh worker holds. The row that is written first
-    // counts, and a later attempt's row blocks the earlier ones.
-    this.#options.journal.void({ ...key, attempt: key.attempt + 2 })
+    const { journal } = this.#options
+    this.#isWithdrawn = true
+    // Only the journal reaches the refresh worker of an earlier run. This doesn't need the lock,
+    // which that worker holds. A later attempt's row blocks the earlier ones.
+    journal.void({ ...key, attempt: Math.max(key.attempt, journal.latest(key)) + 2 })
   }
 
   latest(refreshLock: LockKey): number {
@@ -178,7 +183,9 @@ export class InlineRefreshWorker implements RefreshWorker {
     const { clock, crypto, identity, journal, send } = this.#options
     const ahead = this.#ahead
     this.#ahead = undefined
-    const options = { clock, crypto, encryptionKey: identity.encryptionKey, journal, send }
+    const { encryptionKey } = identity
+    const isWithdrawn = (): boolean => this.#isWithdrawn
+    const options = { clock, crypto, encryptionKey, isWithdrawn, journal, send }
     const sent = await sendRequest(options, { key, request, atMs: clock.uptimeMs() }, ahead)
     if (sent.type === "unsent") return sent
     for await (const answer of iterateResponses(sent)) {

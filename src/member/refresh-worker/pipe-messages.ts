@@ -49,6 +49,7 @@ export type ToRefreshWorker =
        */
       readonly waits?: boolean | undefined
     }
+  /** After `withdrawn`, no further request of the current order is sent. */
   | { readonly type: "granted" | "withdrawn" }
 
 export type FromRefreshWorker =

@@ -37,6 +37,8 @@ export interface SendRequestOptions {
    */
   readonly encryptionKey: Uint8Array
   readonly clock: Clock
+  /** True once the order's login has ended. Then no further request is claimed. */
+  readonly isWithdrawn: () => boolean
 }
 
 export interface WorkerSendJob {
@@ -143,7 +145,7 @@ class HedgedRefresh {
 
   #mayClaim(index: number): boolean {
     const uptimeMs = this.#parts.clock.uptimeMs()
-    if (!this.#hedge.mayClaim(index, uptimeMs)) return false
+    if (this.#parts.isWithdrawn() || !this.#hedge.mayClaim(index, uptimeMs)) return false
     this.#step({ type: "claiming", index, uptimeMs })
     return true
   }

@@ -85,6 +85,7 @@ class RefreshWorkerLoop {
   #idle: NodeJS.Timeout | undefined
   #ahead: PreopenedConnection | undefined
   #isSending = false
+  #isWithdrawn = false
   #isAlone = false
   /** Ends an order's wait for its refresh lock. */
   #grant: (isGranted: boolean) => void = () => {}
@@ -160,6 +161,7 @@ class RefreshWorkerLoop {
       case "go":
         if (this.#files === null || this.#isSending) return
         this.#isSending = true
+        this.#isWithdrawn = false
         clearTimeout(this.#idle)
         void this.#handle(
           this.#files,
@@ -169,7 +171,8 @@ class RefreshWorkerLoop {
         return
       case "granted":
       case "withdrawn":
-        return this.#grant(message.type === "granted")
+        this.#isWithdrawn = message.type === "withdrawn"
+        return this.#grant(!this.#isWithdrawn)
     }
   }
 
@@ -246,6 +249,7 @@ class RefreshWorkerLoop {
         clock: systemClock,
         crypto: { sealerTo },
         encryptionKey,
+        isWithdrawn: () => this.#isWithdrawn,
         journal,
         send: sendExchange,
       }

@@ -98,6 +98,15 @@ export class OfflineSender {
     }).finally(() => (this.#planned = null))
   }
 
+  /** Called when the log's state changes. A request of a login that has ended isn't sent. */
+  stateChanged(): void {
+    const { stateMachine, worker } = this.#options
+    const pair = this.#sending
+    if (pair === null || pair.epoch >= stateMachine.state.epoch) return
+    this.#sending = null
+    worker.fence?.(attemptKey(pair, NO_LOCK, 1))
+  }
+
   /** True if this member is about to send the refresh token without the lock. */
   plansToSend(version: TokenVersion): boolean {
     return this.#planned !== null && isSameVersion(this.#planned, version)

@@ -149,10 +149,10 @@ export class RefreshSender {
     if (pair !== null && lock?.holder === self)
       this.#newestRequest = attemptKey(pair, lock.number, 1)
     const request = this.#newestRequest
-    if (request === null || request.epoch === epoch) return
+    if (request === null || request.epoch >= epoch) return
     this.#newestRequest = null
     const isBusy = worker.sends(request) === null
-    if (isBusy) worker.fence?.({ ...request, attempt: Math.max(worker.latest(request), 1) })
+    if (isBusy) worker.fence?.(request)
   }
 
   /**

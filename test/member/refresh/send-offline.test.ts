@@ -57,6 +57,21 @@ describe("a member without a quorum, where a second use can end the login", () =
     expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
   })
 
+  test("a request without the lock is not sent if a new login arrives while it connects", async () => {
+    const cluster = await Cluster.loggedIn({ fallback: "eager", lifetimeSeconds: 120 })
+    isolate(cluster)
+    await cluster.login(1)
+    cluster.world.setRoute({ connectMs: 9_000 })
+    cluster.demand(0)
+    while (!cluster.member(0).carrying) await cluster.world.step()
+
+    cluster.world.network.heal()
+    await cluster.until("all have the new login", () => cluster.all("2.1"), 8_000)
+    await cluster.runFor(10_000)
+
+    expect(cluster.world.server.counts.posts).toBe(0)
+  })
+
   test("a takeover without a quorum first shows the risk, and then refreshes once", async () => {
     const cluster = await abandoned({})
     await cluster.runFor(10_000)

@@ -47,6 +47,8 @@ const identity = identityFrom(createHash("sha512").update("courier").digest())
 interface Endpoint {
   readonly url: string
   posts: number
+  /** How long the response takes. */
+  delayMs: number
   /** Called when a request has arrived, before it is answered. */
   arrived: () => void
 }
@@ -55,12 +57,12 @@ async function tokenEndpoint(): Promise<Endpoint> {
   const server = createServer((_, response) => {
     at.posts += 1
     at.arrived()
-    response.end('{"access_token":"a"}')
+    setTimeout(() => response.end('{"access_token":"a"}'), at.delayMs)
   })
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   onTestFinished(() => void server.close())
   const { port } = server.address() as AddressInfo
-  const at: Endpoint = { url: `http://127.0.0.1:${port}`, posts: 0, arrived: () => {} }
+  const at: Endpoint = { url: `http://127.0.0.1:${port}`, posts: 0, delayMs: 0, arrived: () => {} }
   return at
 }
 
@@ -103,12 +105,16 @@ const orderTo = ({ url }: Endpoint, agoMs = 0): WorkerSendJob => ({
 })
 
 /** The primary process's side, with the program that the test chooses. */
-function courier(at: ProfileDirectory, program: string | null): RefreshWorker {
+function courier(
+  at: ProfileDirectory,
+  program: string | null,
+  journal = sqliteJournal(at.courierDb),
+): RefreshWorker {
   const primary = new DetachedRefreshWorker({
     files: filesOf(at),
     committer: [],
     program: program === null ? null : [program],
-    journal: sqliteJournal(at.courierDb),
+    journal,
     lock: machineLock(at.courierLock),
     send: sendExchange,
     dial: connectEarly,
@@ -248,6 +254,29 @@ test("a refresh worker rejects an order while another process holds the refresh 
 
   expect(server.posts).toBe(0)
 })
+
+test.for([
+  ["a refresh worker", PROGRAM],
+  ["a primary process without a refresh worker", null],
+] as const)(
+  "%s repeats no request of an ended login, even if the journal fails",
+  async ([, program]) => {
+    const [at, server] = [newProfile(), await tokenEndpoint()]
+    const journal = sqliteJournal(at.courierDb)
+    const fail = (): never => {
+      throw new Error("disk I/O error")
+    }
+    const primary = courier(at, program, { ...journal, void: fail })
+    const { request } = orderTo(server)
+    const second = { request, afterMs: 500, withinMs: 60_000, hearsBoth: true }
+    server.delayMs = 1_000
+    server.arrived = () => expect(() => primary.fence?.(KEY)).toThrow("disk I/O error")
+
+    await primary.send(KEY, { ...request, second })
+
+    expect(server.posts).toBe(1)
+  },
+)
 
 test("a refresh worker rejects an attempt that was recorded as void", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
