@@ -19,7 +19,6 @@ import { homeDirectory } from "../../io/machine/home.ts"
 import { type Rendezvous, rendezvous } from "../../io/machine/local-addresses.ts"
 import { defaultProfileDirectory } from "../../io/machine/profile.ts"
 import {
-  fileCreationTimeMs,
   fileCreationFingerprint,
   fileLocationFingerprints,
 } from "../../io/machine/store-location.ts"
@@ -30,7 +29,7 @@ import {
   type StoreProgress,
 } from "../../io/storage/restore-detection.ts"
 import { blobText } from "../profile/blob-text.ts"
-import { newestPair, savedLog } from "../profile/inspect.ts"
+import { wasWrittenInPlace } from "./compat/store-birth.ts"
 
 /** The prefix of the directory that a warm-up uses as its profile. */
 export const WARM_UP_PREFIX = "quorate-rehearsal-"
@@ -201,16 +200,6 @@ function placeOf(storage: Storage, file: string, self: MemberId) {
       before = here
     },
   }
-}
-
-/**
- * Releases before 0.5.0 did not record the file's birth. The original is older than the newest
- * token in it, whereas a copy is younger.
- */
-function wasWrittenInPlace(file: string): boolean {
-  const birthMs = fileCreationTimeMs(file)
-  const pair = tryOrNull(() => newestPair(savedLog({ stateDb: file })))
-  return birthMs !== null && pair !== null && birthMs < pair.issuedAtMs
 }
 
 /**

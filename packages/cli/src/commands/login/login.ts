@@ -21,6 +21,7 @@ import type {
   Token,
 } from "#api/types"
 import type { TokenTarget } from "#oauth/targets"
+import { withoutRefreshParameters } from "../../compat/first-release.ts"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { parseNameValueOptions, readFile, readInput } from "../../input.ts"
@@ -252,18 +253,6 @@ const hasRefreshParameters = ({
 function targetIn(text: string): TokenTarget {
   const [, name = "resource", value = text] = /^(resource|audience|scope)=(.*)$/.exec(text) ?? []
   return { [name]: value }
-}
-
-/**
- * Names the devices that run 0.1.0. They can't refresh this login, because they don't know that a
- * refresh may need more than the refresh token.
- */
-function withoutRefreshParameters({ members }: ClusterStatus): readonly string[] {
-  const old = members.filter(({ release }) => release === "0.1.0").map(({ name }) => name)
-  if (old.length === 0) return []
-  return [
-    `update quorate on ${old.join(", ")}: the old version there can use this login, but not refresh it`,
-  ]
 }
 
 function errorNamingOption(error: unknown): unknown {
