@@ -35,7 +35,9 @@ export const NOTHING: Counted = { passed: 0, failed: [], skipped: [], files: [] 
 const ERROR_MAX = 300
 const SLOWEST = 10
 
-/** The arguments that make Vitest print each file's duration, and write what {@link counted} reads. */
+/**
+ * The arguments that make Vitest print each file's duration, and write what {@link counted} reads.
+ */
 export function reporterArgs(report: string): readonly string[] {
   const reporters = ["default", join(import.meta.dirname, "test-reporter.ts")]
   return [...reporters.flatMap((name) => ["--reporter", name]), "--outputFile", report]
@@ -62,7 +64,9 @@ export function counted(reportFile: string, run: Run): Counted {
   return { passed, failed, skipped, files: report.files }
 }
 
-/** The failures and the totals come last, because the end of a long log is often all that is kept. */
+/**
+ * The failures and the totals come last, because the end of a long log is often all that is kept.
+ */
 export function summary(parts: readonly Counted[]): string {
   const passed = parts.reduce((sum, part) => sum + part.passed, 0)
   const failed = parts.flatMap((part) => part.failed)

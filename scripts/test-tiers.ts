@@ -1,6 +1,7 @@
 /**
- * Decides the tier of each test, from its folder and its tags (CONTRIBUTING.md). Each tier also runs
- * those before it: `quick` is `npm test`, `gate` is `.ci/run`, and `full` is `npm run test:full`.
+ * Decides the tier of each test, from its folder and its tags (CONTRIBUTING.md). Each tier also
+ * runs those before it: `quick` is `npm test`, `gate` is `.ci/run`, and `full` is
+ * `npm run test:full`.
  */
 
 import { globSync, readFileSync } from "node:fs"

@@ -1,6 +1,7 @@
 /**
  * Runs a tier of the tests (`test-tiers.ts`): the quick one, `--gate` or `--full`. The output ends
- * with the slowest files, the skipped tests, a command that repeats each failed test, and the totals.
+ * with the slowest files, the skipped tests, a command that repeats each failed test, and the
+ * totals.
  *
  * Usage: node scripts/test.ts [--gate | --full] [WORD]...
  * With words, it runs only the tier's test files whose path contains one of them.

@@ -1,4 +1,6 @@
-/** One thread of `sequences-report.ts`. Explores each branch that it gets, and reports the result. */
+/**
+ * One thread of `sequences-report.ts`. Explores each branch that it gets, and reports the result.
+ */
 
 import { parentPort } from "node:worker_threads"
 

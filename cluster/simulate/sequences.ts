@@ -199,8 +199,8 @@ export interface Exploration {
 }
 
 /**
- * Runs every sequence of up to `depth` steps that begins with `prefix`. None goes on after a failure
- * or a revocation.
+ * Runs every sequence of up to `depth` steps that begins with `prefix`. None goes on after a
+ * failure or a revocation.
  */
 export async function exploreSequences(
   policy: ReplayPolicy,

@@ -38,8 +38,8 @@ await show(async (lab) => {
 })
 
 /**
- * Waits for a refresh after which all three devices vote. Devices are killed at that moment: one that
- * was killed while it held the refresh lock would block the others until its restart.
+ * Waits for a refresh after which all three devices vote. Devices are killed at that moment: one
+ * that was killed while it held the refresh lock would block the others until its restart.
  *
  * @returns the device that has refreshed.
  */

@@ -27,7 +27,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   const { clock } = context
   const { snapshots } = replicatedLog.parts
   const { gracefulLeave } = membership
-  const login = member.login.loginRunner
+  const { loginRunner } = member.login
   let closing: Promise<void> | null = null
   let kickAtMs = -Infinity
   const demand: Coordinator["demand"] = (wanted) => {
@@ -38,16 +38,16 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     }
     // A demand for another API's token doesn't cast doubt on the first token.
     if (wanted.target === undefined) snapshots.previousTokens.tokenDoubted()
-    login.targets.demand(wanted)
+    loginRunner.targets.demand(wanted)
   }
   const commands = commandsOf(member, options, demand)
   const isRefreshingAtStorage = (): boolean => {
     if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
     const { holder, inDoubtSince, nextAttemptAt, stage } = member.status()
-    if (login.planner.hasUncommittedResult) return true
+    if (loginRunner.planner.hasUncommittedResult) return true
     if (holder !== null) return holder === options.self && inDoubtSince === null
     // The storage may already have the lock entry.
-    return login.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
+    return loginRunner.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
   }
   const close = async (): Promise<void> => {
     await gracefulLeave.prepareFor("exit", isRefreshingAtStorage)
@@ -55,20 +55,20 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   }
   return {
     start: () => member.start(),
-    token: () => login.token(),
+    token: () => loginRunner.token(),
     demand,
     used: (target) => {
-      login.used(target)
+      loginRunner.used(target)
       snapshots.tokenUsed()
     },
-    hurry: () => login.decide({ type: "hurry" }),
-    provider: () => login.commands.provider(),
+    hurry: () => loginRunner.decide({ type: "hurry" }),
+    provider: () => loginRunner.commands.provider(),
     run: (command, argument) => {
       storageWitness?.wanted()
       return commands[command](argument)
     },
     status: () => member.status(),
-    subscribe: (listener) => login.subscribe(listener),
+    subscribe: (listener) => loginRunner.subscribe(listener),
     suspend: async () => {
       member.pauseForSleep()
       await gracefulLeave.prepareFor("sleep", isRefreshingAtStorage)

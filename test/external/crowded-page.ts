@@ -13,7 +13,7 @@ import { demoFiles, LOOPBACK, servePage } from "../../cluster/page-server.ts"
 
 export interface CrowdedPage {
   readonly url: string
-  /** Gives the turn to a member, and a moment later the next token to all of them. */
+  /** Gives the lock to a member, and a moment later the next token to all of them. */
   refresh(): void
   close(): void
 }

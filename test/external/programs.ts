@@ -6,8 +6,8 @@ import { delimiter, join } from "node:path"
 import { postgresTools } from "../../cluster/stores/postgres-programs.ts"
 
 /**
- * The programs for each group of tests, with the Debian package of each. `.ci/install-programs` installs them. A
- * library has no program, so the name of its package is in both places.
+ * The programs for each group of tests, with the Debian package of each. `.ci/install-programs`
+ * installs them. A library has no program, so the name of its package is in both places.
  */
 export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "{browser,dashboard,tabs}": { chromium: "chromium" },

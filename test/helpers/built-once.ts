@@ -8,8 +8,8 @@ import { DatabaseSync } from "node:sqlite"
 const BUILD_MS = 600_000
 
 /**
- * Calls `build` once per run, in whichever worker asks first; the others wait. Tests must not change
- * the result. It is removed with the run's temporary files (`test/setup/global.ts`).
+ * Calls `build` once per run, in whichever worker asks first; the others wait. Tests must not
+ * change the result. It is removed with the run's temporary files (`test/setup/global.ts`).
  * @returns the directory that `build` has filled.
  */
 export function builtOnce(name: string, build: (directory: string) => void): string {

@@ -106,7 +106,9 @@ export class Judge {
     return this.#uses.some((use) => use.successor === newest && this.#isLost(use)) ? null : newest
   }
 
-  /** Rule 2. Returns what the device still lacks, if its callers get the token of `refreshToken`. */
+  /**
+   * Rule 2. Returns what the device still lacks, if its callers get the token of `refreshToken`.
+   */
   lacks(device: string, refreshToken: string | null): string | null {
     const working = this.working()
     if (working === null || this.#loggedOut.has(device)) return null

@@ -147,7 +147,9 @@ export class Pairs {
     )
   }
 
-  /** Rule 5: a second use never revokes a login whose valid pair a member has or is about to get. */
+  /**
+   * Rule 5: a second use never revokes a login whose valid pair a member has or is about to get.
+   */
   checkReuse(current: string, replayed: string | undefined): void {
     const { complain, exceptions, world } = this.#checking
     const isLost =

@@ -32,7 +32,10 @@ const SECRET_SUFFIX = /(?:client|consumer)?secret$/
 const PUBLIC_PREFIX = /^(?:(?:next|nuxt|expo)?public|vite|(?:react|vue|ng)app|gatsby)/
 /** A prefix that names no service. */
 const NEUTRAL_PREFIX = /^(?:o?auth2?|oidc|openid)?$/
-/** A value that stands for another: `${NAME}`, `$NAME`, `%NAME%`, `{{ name }}`, `<name>`, a YAML tag. */
+/**
+ * A value that stands for another: `${NAME}`, `$NAME`, `%NAME%`, `{{ name }}`, `<name>`, a YAML
+ * tag.
+ */
 const REFERENCE = /^[$%{<!*]|\$[({]/
 const HINT = "write the secret alone in the file, or as client_secret=..."
 

@@ -12,7 +12,7 @@ export interface Context {
   readonly store?: FleetSessionOptions | undefined
   /** What was already read of the profile. */
   readonly stored?: StoredLogin | null | undefined
-  /** The longest wait for a host that does not answer, in ms. */
+  /** The longest wait for a primary process that does not answer, in ms. */
   readonly patienceMs?: number | undefined
   /** Whether the command opens a session because it needs a new token. */
   readonly refreshes?: boolean | undefined

@@ -45,7 +45,7 @@ async function endLogin(profile: string, signal: AbortSignal): Promise<void> {
 
 /**
  * Returns the status once it lists all machines that share the login. A session that was just
- * opened doesn't know them yet, and would end the login for the other machines too.
+ * opened doesn't know them yet, and would log out the other machines too.
  *
  * @throws QuorateError `NO_QUORUM` if that takes too long.
  */

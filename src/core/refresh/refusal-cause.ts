@@ -39,7 +39,10 @@ const NAME_LENGTH = 5
 const NO_NETWORK = "x"
 const FORM = /^(refused|paused)_(\d)_(place|early|unclear)_([a-z0-9]{1,15})_(.+)$/
 
-/** Returns the rejections in a cause from {@link encodeRefusalCause}. Returns null for any other cause. */
+/**
+ * Returns the rejections in a cause from {@link encodeRefusalCause}. Returns null for any other
+ * cause.
+ */
 export function decodeRefusalCause(cause: CauseCode | null): Refusals | null {
   const [, word, attempts, reason, names = "", code = ""] =
     FORM.exec(withoutRetryAfter(cause ?? "")) ?? []

@@ -36,7 +36,10 @@ export function fileCreationFingerprint(file: string): string | null {
   return process.platform === "linux" && birthtimeNs > 0n ? `born-${birthtimeNs}` : null
 }
 
-/** Returns when the file was created, in epoch ms. Null wherever {@link fileCreationFingerprint} is null. */
+/**
+ * Returns when the file was created, in epoch ms. Null wherever {@link fileCreationFingerprint} is
+ * null.
+ */
 export function fileCreationTimeMs(file: string): number | null {
   return fileCreationFingerprint(file) === null ? null : statSync(file).birthtimeMs
 }

@@ -36,7 +36,9 @@ export interface InvitationNodeOptions {
   readonly listen: readonly string[]
   /** The raw Ed25519 key that the other side must prove. Null means any key. */
   readonly expectedKey: Uint8Array | null
-  /** Also accepts that key at this port, which belongs to the member with the same `signingSeed`. */
+  /**
+   * Also accepts that key at this port, which belongs to the member with the same `signingSeed`.
+   */
   readonly memberPort?: MemberPort | undefined
   /** The longest frame that the other side may send. @defaultValue {@link REQUEST_BYTES_MAX} */
   readonly frameBytesMax?: number

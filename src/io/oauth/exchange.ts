@@ -47,7 +47,7 @@ class Attempt {
   /**
    * Gets `node:http` this way because an import would read every export, among them WebSocket,
    * which loads all of undici. That takes 25 ms, and a caller waits for it if the refresh worker
-   * wasn't started ahead of time. A host that has a refresh worker never loads `node:http`.
+   * wasn't started ahead of time. A process that has a refresh worker never loads `node:http`.
    */
   readonly #http = process.getBuiltinModule("node:http")
   readonly #request: PreparedRequest

@@ -1,7 +1,7 @@
 /**
- * An object in an S3 bucket. `If-Match` and `If-None-Match` are the compare-and-swap. Only a request
- * that was refused is repeated: the repetition of a write that has succeeded would look like a
- * conflict.
+ * An object in an S3 bucket. `If-Match` and `If-None-Match` are the compare-and-swap. Only a
+ * request that was refused is repeated: the repetition of a write that has succeeded would look
+ * like a conflict.
  */
 
 import { createHash } from "node:crypto"

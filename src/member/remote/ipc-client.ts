@@ -1,5 +1,5 @@
 /**
- * The coordinator of an IPC client (a "guest"): a process that uses a profile through its primary
+ * The coordinator of an IPC client: a process that uses a profile through its primary
  * process (the "host"). It passes commands on to the primary process's member, and keeps the token
  * and status that the primary sends. It never sees a refresh token, except in a login that it
  * starts itself.

@@ -22,7 +22,9 @@ export const REPLACEABLE: readonly StorageProblem[] = [
   "device_behind",
 ]
 
-/** The version of an object isn't signed. If no device can have written a newer one, it's foreign. */
+/**
+ * The version of an object isn't signed. If no device can have written a newer one, it's foreign.
+ */
 export function problemOf(
   failure: StorageError | null,
   device: WitnessRunnerView | undefined,

@@ -1,6 +1,6 @@
 /**
  * Makes this process the profile's primary process (the "host") if it gets the profile's lock, and
- * otherwise an IPC client (a "guest"). When the primary exits, the election starts again. This file
+ * otherwise an IPC client. When the primary exits, the election starts again. This file
  * decides the order of the attempts and the delays between them. The lock alone decides which
  * process is the primary.
  */

@@ -86,7 +86,8 @@ export function useWitnessStorage<T extends MemberOptions>(
 }
 
 /**
- * Checks the storage, and saves its URL and keys. The member uses them once it has been built again.
+ * Checks the storage, and saves its URL and keys. The member uses them once it has been built
+ * again.
  *
  * @param keys those of the process that has asked for the setup.
  * @throws QuorateError as the command `witness-storage` describes.

@@ -104,7 +104,7 @@ export async function disableAutostart(profile: string): Promise<void> {
   if ((await endBackground(profile)) || wasService) await waitForPrimaryEnd(profile)
 }
 
-/** Waits until the host has released everything. Its lock comes last. */
+/** Waits until the primary process has released everything. Its lock comes last. */
 async function waitForPrimaryEnd(profile: string): Promise<void> {
   await waitUntilLockIsFree(openProfileDirectory(profile).hostLock, STARTING_MS)
 }

@@ -136,7 +136,7 @@ function rowsOf(
   const reason = isLooking ? "it is looking for your other devices" : detail
   const names = (ids: readonly string[]): string =>
     ids.map((id) => members.find((one) => one.id === id)?.name ?? "an unknown device").join(", ")
-  // Only the holder of a turn in doubt may send again.
+  // Only the lock holder of an in-doubt refresh may send again.
   const isWaiting = inDoubtSince !== null && nextAttemptAt !== null && holder !== null
   const by = isWaiting ? `, by ${names([holder])}` : ""
   return [
@@ -217,8 +217,7 @@ export function updateAdviceText({ members, outdated = [] }: ClusterStatus): str
 }
 
 /**
- * Says when the server ends the login. Returns null if the server didn't say, or if the end is far
- * away.
+ * Says when the login expires. Returns null if the server didn't say, or if that is far away.
  */
 export function loginEndText(status: ClusterStatus, nowMs: number = Date.now()): string | null {
   const { loginEndsAt = 0 } = status

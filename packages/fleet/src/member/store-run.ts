@@ -5,8 +5,8 @@
  * no other process waits for them again.
  *
  * An example of what would go wrong without the wait: the store comes back with the data of an hour
- * ago. A process that has just started refreshes with an old token, and the server ends the login.
- * A few seconds later, another process would have put back the newest token.
+ * ago. A process that has just started refreshes with an old token, and the server revokes the
+ * grant. A few seconds later, another process would have put back the newest token.
  */
 
 import type { FleetParts } from "./types.ts"

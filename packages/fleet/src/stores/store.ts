@@ -1,6 +1,6 @@
 /**
- * The base of all engines. It repeats a call while another attempt may help, and turns the last
- * error into an error for the caller.
+ * The base of all fleet stores. It repeats a call while another attempt may help, and turns the
+ * last error into an error for the caller.
  */
 
 import { isQuorateError } from "#base/errors"

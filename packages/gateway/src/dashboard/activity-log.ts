@@ -1,7 +1,7 @@
 /**
  * Finds a cluster's events by comparing each state that the dashboard receives with the previous
  * one. Decides which differences are events and how many events are kept. The duration of a refresh
- * is the time for which the dashboard saw its turn. The texts are in the page.
+ * is the time for which the dashboard saw its refresh lock. The texts are in the page.
  */
 
 import type { Member, ActivityEntry, Refresh, Stage } from "./page/picture.ts"
@@ -50,8 +50,8 @@ export class ActivityLog {
   }
 
   /**
-   * Records a refresh that was measured in the process that made it. Its turn may have been over
-   * before the dashboard looked.
+   * Records a refresh that was measured in the process that made it. Its refresh lock may have been
+   * over before the dashboard looked.
    */
   refreshMeasured(refresh: Refresh): void {
     const { epoch, generation } = refresh

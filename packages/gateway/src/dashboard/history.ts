@@ -1,8 +1,8 @@
 /**
  * Reads from the member's store what happened to the login before the page was opened: logins,
- * refreshes, and devices that came or went. The host may write to the store at the same time.
- * Decides which entries of the audit log a visitor sees. `quorate audit` prints and checks all of
- * them.
+ * refreshes, and devices that came or went. The primary process may write to the store at the same
+ * time. Decides which entries of the audit log a visitor sees. `quorate audit` prints and checks
+ * all of them.
  */
 
 import { type AuditEvent, readAuditEvents } from "#plugin/inspect"

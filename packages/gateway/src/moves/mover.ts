@@ -21,8 +21,8 @@
  *
  * 1. The cluster refreshes once, so that the program gets a fresh login. If that fails, the cluster
  *    keeps it.
- * 2. `held`: the host writes the record and ends the login in the log, in one call. Until the log
- *    has that entry, the cluster owns the login. After that, the record owns it.
+ * 2. `held`: the primary process writes the record and logs out, in one call. Until the log
+ *    has the logout, the cluster owns the login. After that, the record owns it.
  * 3. `changing-file`: the file gets the login, and the record is dropped. If the move is
  *    interrupted before the file has the login, the login goes back into the cluster, since the
  *    program may be asking the gateway at this moment.
@@ -60,7 +60,7 @@ const LOCK = `${MOVING_LOGIN_FILE}.lock`
  */
 const PROOF_MS = 20_000
 /**
- * How often to ask the host to give the login up. Right after a refresh the host may reject,
+ * How often to ask the primary process to give the login up. Right after a refresh it may refuse,
  * because it is still storing the new token.
  */
 const BUSY = { tries: 50, pauseMs: 100 }

@@ -2,8 +2,8 @@
  * Keeps on the disk which logins are on their way between a program's file and the cluster, one
  * record for each file. A record holds a refresh token, so it is encrypted with the profile's key.
  *
- * 0.3.0 wrote a single record in clear text (`MOVING_LOGIN_FILE`). It may still do so if it hosts
- * this profile, or runs a command for it.
+ * 0.3.0 wrote a single record in clear text (`MOVING_LOGIN_FILE`). It may still do so as the
+ * primary process of this profile, or in a command for it.
  */
 
 import { hash } from "node:crypto"
@@ -61,8 +61,8 @@ export class MoveRecords {
   }
 
   /**
-   * @param clients the folder of the gateway's clients in a profile. @throws QuorateError as
-   *   `openKey` does.
+   * @param clients the folder of the gateway's clients in a profile.
+   * @throws QuorateError as `openKey` does.
    */
   static async open(clients: string): Promise<MoveRecords> {
     return new MoveRecords(clients, await openKey(profileDirectory(dirname(clients))))

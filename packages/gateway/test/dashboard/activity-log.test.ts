@@ -25,7 +25,7 @@ function told(
   return activity.story.map(({ ms, what, who }) => [what, who, ms].join(" ").trim())
 }
 
-test("the dashboard shows a refresh in one line, with the duration of its turn", () => {
+test("the dashboard shows a refresh in one line, with the duration of its lock", () => {
   const refresh = told([100, { holder: "laptop" }], [140, { generation: 5 }])
 
   expect(refresh).toEqual(["refreshed laptop 40"])

@@ -1,4 +1,4 @@
-/** Creates, shares and ends the login of a remote server. */
+/** Logs in to a remote server, shares that login, and logs out. */
 
 export { findLogin } from "../find-login.ts"
 export { assertLoginMatchesServer, finishJoin, useJoinedLogin } from "../finish-join.ts"

@@ -76,7 +76,9 @@ interface StoredRecord extends TokenRecord {
   readonly isUnrotated?: boolean
 }
 
-/** @param mark of an earlier logout. It stays, because the records of older tokens still lead here. */
+/**
+ * @param mark of an earlier logout. It stays, because the records of older tokens still lead here.
+ */
 export function storedText(record: TokenRecord, mark: TokenRecord["revoked"]): string {
   const revoked = record.revoked === true || mark || record.revoked
   const unrotated = !record.spent && { spent: true, isUnrotated: true }

@@ -187,7 +187,9 @@ export async function logOut<R extends TokenRecord>(
   await storage.erase?.(named, isSuspected)
 }
 
-/** Lets a refresh token be sent that a login has returned. Some servers issue the same one again. */
+/**
+ * Lets a refresh token be sent that a login has returned. Some servers issue the same one again.
+ */
 export async function logIn<R extends TokenRecord>(
   token: string,
   storage: Storage<R>,

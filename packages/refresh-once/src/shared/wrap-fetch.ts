@@ -16,7 +16,9 @@ export interface Platform {
   /** A request that has left must go on after the caller's signal is aborted. */
   readonly refresh: (refresh: Refresh, call: Pick<Call, "init" | "signal">) => Promise<Outcome>
   readonly logOut: (logout: Logout) => Promise<void>
-  /** Gets the refresh token of a login. A store doesn't need it, because its records expire soon. */
+  /**
+   * Gets the refresh token of a login. A store doesn't need it, because its records expire soon.
+   */
   readonly logIn?: (token: string) => Promise<void>
   /** Called at most once for each cause. */
   readonly warn: (message: string, code: string) => void

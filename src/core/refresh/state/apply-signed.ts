@@ -27,9 +27,9 @@ export interface SignedEntry {
 }
 
 /**
- * True if `by` may sign the entry. A member takes the refresh lock, reports, vouches and logs in
- * only for itself. But any member may propose a pair that another one has received, because the
- * receiver has signed the pair.
+ * True if `by` may sign the entry. A member takes the refresh lock, reports, declares a token
+ * unused and logs in only for itself. But any member may propose a pair that another one has
+ * received, because the receiver has signed the pair.
  */
 export function mayBeSignedBy(entry: LogEntry, by: MemberId): boolean {
   switch (entry.type) {

@@ -3,7 +3,7 @@
  * offers only put this advice into words. It follows two rules:
  *
  * 1. The step that removes the real cause comes first.
- * 2. No step is known to end the login. One that may end it comes last, and states its condition.
+ * 2. No step is known to lose the login. One that may lose it comes last, and states its condition.
  */
 
 import type { StatusMeaning } from "../../oauth/answers/http-status.ts"
@@ -246,7 +246,7 @@ const REFUSED: ReadonlySet<Reason> = new Set([
 ])
 
 function stepsWithoutQuorum(status: AdviceStatus): readonly Step[] {
-  // A recovery would end the login on a device that joined while this one was offline.
+  // A recovery would take the login from a device that joined while this one was offline.
   if (status.callers !== undefined) return [{ type: "wait-for-caller" }]
   const others = otherDevices(status)
   const restored = others.filter(({ isRestored }) => isRestored === true)

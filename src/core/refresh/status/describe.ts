@@ -41,8 +41,8 @@ export interface StageDescription {
   readonly warning?: string
   /**
    * What to do in advance, so that this device works while the others are off: a fallback to set
-   * up, or what its setup still lacks. Show it after the device has joined and in the settings, even
-   * if `silent` is true. Absent if nothing is advised, or if there is a `button`.
+   * up, or what its setup still lacks. Show it after the device has joined and in the settings,
+   * even if `silent` is true. Absent if nothing is advised, or if there is a `button`.
    */
   readonly advice?: {
     /** Says what to do before this device needs it. */

@@ -47,11 +47,15 @@ export interface StageTexts {
   readonly precautions?: Readonly<(typeof EN_SETUP)["precautions"]>
   /** The cause and the fix of each problem of the storage witness. */
   readonly storageProblems?: StorageTexts
-  /** Replaces the detail if the storage witness can't be used. `{cause}` is from `storageProblems`. */
+  /**
+   * Replaces the detail if the storage witness can't be used. `{cause}` is from `storageProblems`.
+   */
   readonly storageDetail?: string
   /** Stands between two sentences. */
   readonly fullStop?: string
-  /** Replaces the action if the storage witness can't be used. `{fix}` is from `storageProblems`. */
+  /**
+   * Replaces the action if the storage witness can't be used. `{fix}` is from `storageProblems`.
+   */
   readonly storageAction?: string
   /** The word between the names of two devices. */
   readonly or: string

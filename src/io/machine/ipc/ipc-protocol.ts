@@ -77,7 +77,7 @@ export const PROTOCOL = 5
  * 3. The command `harden`.
  * 4. A login may have several targets.
  * 5. A login may name the earlier login that it must follow.
- * 6. A logout may name an heir.
+ * 6. A logout may name a successor (`heir`).
  * 7. A logout may be limited to a login that the server has rejected.
  * 8. A revocation may include a standby login.
  * 9. The command `witness-storage`.
@@ -248,9 +248,9 @@ export function callProblem(call: IpcCall, primary: Greeting): QuorateError | nu
 function levelNeeded(call: IpcCall): number {
   if (isNoCommand(call.type)) return 0
   if (call.type === "logout") {
-    // An older primary process would end the login even if the server has not rejected it.
+    // An older primary process would log out even if the server has not rejected the login.
     if (call.refused === true) return 7
-    // An older primary process would ignore the heir, and end the login for the heir too.
+    // An older primary process would ignore the successor, which would then lose the login too.
     if (call.heir !== undefined) return 6
   }
   // An older primary process would report success without revoking it.

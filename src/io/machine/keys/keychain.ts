@@ -54,7 +54,7 @@ const ADDRESS = "https://quorate.invalid/"
  * The variables that the program gets. It uses them to find the user's keychain, and on Windows
  * some are indispensable. None of them can contain a secret or a program. All processes of the
  * profile pass the same variables. If they passed different ones, a program that works at `init`
- * could fail when a refresh worker starts the host.
+ * could fail when a refresh worker starts the primary process.
  */
 const PASSED = [
   "DBUS_SESSION_BUS_ADDRESS",

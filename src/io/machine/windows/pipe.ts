@@ -1,14 +1,14 @@
 /**
- * The host's named pipe on Windows: its name, and how IPC clients distinguish the host from another
- * user's program.
+ * The primary process's named pipe on Windows: its name, and how IPC clients tell that process from
+ * another user's program.
  *
- * All pipes of a machine share one name space, and everybody can list it. When a host ends, another
- * user could make a pipe with that name, and would get the next login. So a host proves that it
- * knows a secret which only this user can read, before its IPC clients send or believe anything.
- * IPC clients prove nothing, because Windows lets nobody else write to a pipe that was made without
- * its own access list (Microsoft, "CreateNamedPipe"). So a host also serves IPC clients of 0.1.0,
- * which know no secret. But a host of 0.1.0 can't prove anything, so newer IPC clients don't use
- * it.
+ * All pipes of a machine share one name space, and everybody can list it. When a primary process
+ * ends, another user could make a pipe with that name, and would get the next login. So a primary
+ * process proves that it knows a secret which only this user can read, before its IPC clients send
+ * or believe anything. IPC clients prove nothing, because Windows lets nobody else write to a pipe
+ * that was made without its own access list (Microsoft, "CreateNamedPipe"). So a primary process
+ * also serves IPC clients of 0.1.0, which know no secret. But a primary process of 0.1.0 can't
+ * prove anything, so newer IPC clients don't use it.
  *
  * One risk remains. Node lets the pipe's owner act as the user of an IPC client that connects (no
  * `SECURITY_SQOS_PRESENT`), if Windows allows the owner to impersonate others. Only services and
@@ -25,7 +25,7 @@ import { renameUnlessExists } from "../../files/name-draft.ts"
 const SECRET_BYTES = 32
 
 /**
- * Returns the path of the host's pipe. Its name is random, and stays the same.
+ * Returns the path of the primary process's pipe. Its name is random, and stays the same.
  *
  * @throws QuorateError `STORE_UNUSABLE`.
  */
@@ -35,7 +35,7 @@ export function readOrCreatePipePath(directory: string): string {
 }
 
 /**
- * Chooses another name, for a host that finds another user's pipe under the old one.
+ * Chooses another name, for a primary process that finds another user's pipe under the old one.
  *
  * @throws QuorateError `STORE_UNUSABLE`.
  */
@@ -50,8 +50,8 @@ export function renamePipe(directory: string): string {
 }
 
 /**
- * Returns the secret that only this user can read, and that the host must prove to know. The first
- * process that needs the secret makes it.
+ * Returns the secret that only this user can read, and that the primary process must prove to know.
+ * The first process that needs the secret makes it.
  *
  * @throws QuorateError `STORE_UNUSABLE`.
  */
@@ -62,7 +62,7 @@ export function pipeSecret(directory: string): Uint8Array {
   return Buffer.from(text, "base64url")
 }
 
-/** Returns the host's response to an IPC client's challenge. */
+/** Returns the primary process's response to an IPC client's challenge. */
 export function answerToChallenge(secret: Uint8Array, challenge: Uint8Array): Uint8Array {
   return createHmac("sha256", secret).update("quorate host").update(challenge).digest()
 }

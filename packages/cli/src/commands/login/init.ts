@@ -160,8 +160,8 @@ export async function whileLocked(
 }
 
 /**
- * Reads what an earlier `init` created, even while a host is running. Returns null if it is missing
- * or incomplete.
+ * Reads what an earlier `init` created, even while a primary process is running. Returns null if it
+ * is missing or incomplete.
  */
 async function knownProfile(
   directory: ProfileDirectory,

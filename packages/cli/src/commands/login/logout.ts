@@ -1,6 +1,6 @@
 /**
- * `quorate logout`: ends the login on all devices, and on this one even if the others are offline.
- * It also ends the login at the server, unless the login was imported and another tool may use it.
+ * `quorate logout`: logs out on all devices, and on this one even if the others are offline.
+ * It also revokes the grant, unless the login was imported and another tool may use it.
  * Running `logout` twice is no error.
  */
 

@@ -37,7 +37,7 @@ export function missingDevices(
 
 /**
  * Waits for devices that this one doesn't know. They may have joined while it was away, and a
- * recovery would end the login there.
+ * recovery would cost them the login.
  */
 export async function waitForUnknownDevices(
   session: Session,

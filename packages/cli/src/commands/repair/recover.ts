@@ -92,8 +92,8 @@ const LOG_IN_NEXT =
   "now log in. Until then the current token works until it expires, but isn't refreshed"
 
 /**
- * True if a lost device could end the login. When it comes back alone, it may send its old refresh
- * token. The server may take that for a theft, and end the login everywhere.
+ * True if a lost device could get the grant revoked. When it comes back alone, it may send its old
+ * refresh token. The server may take that for a theft, and revoke the grant for all devices.
  */
 async function canEndLogin(
   session: Session,

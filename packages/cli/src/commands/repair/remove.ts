@@ -90,7 +90,7 @@ export async function remove(
         return { ...member, ...removal, expiresAtMs: null, unended: null }
       }
       // A member that was refreshing may have used the refresh token. Using it a second time could
-      // end the login, so the refresh is left to the next caller that needs a token.
+      // revoke the grant, so the refresh is left to the next caller that needs a token.
       if (before.holder !== member.id && !(await waitForReplacement(session, before, context)))
         output.note(notReplacedText(member.name, session.status()))
       return { ...member, ...removal, expiresAtMs, unended: null }

@@ -77,7 +77,7 @@ interface EndedLogin {
 }
 
 /**
- * Leaves the other devices, or ends the login if there are none.
+ * Leaves the other devices, or logs out if there are none.
  *
  * @throws QuorateError kind `store` if the files can't be read, unless `force` is set.
  */

@@ -1,7 +1,7 @@
 /**
  * Draws the cluster as a picture: the members around the login that they share. Decides how each
- * member is drawn and what moves. A turn may take milliseconds, so it is shown long enough to be
- * seen.
+ * member is drawn and what moves. A refresh lock may take milliseconds, so it is shown long enough
+ * to be seen.
  */
 
 import { byId, ElementList, setAttributeIfChanged, write } from "./dom.ts"
@@ -35,9 +35,9 @@ export class Graph {
   readonly #deadLinks = byId("dead-links")
   readonly #nodes = new ElementList<Member, { root: Element }>(byId("nodes"), newNode)
   readonly #login = byId("login")
-  /** Marks the member that has the turn. */
-  readonly #lock = byId("turn")
-  /** Shows the path of a turn that is over already. */
+  /** Marks the member that has the refresh lock. */
+  readonly #lock = byId("lock")
+  /** Shows the path of a refresh lock that is over already. */
   readonly #trip = byId("trip")
   readonly #wave = byId("wave")
   readonly #ring = byId("ring")
@@ -139,8 +139,8 @@ export class Graph {
   }
 
   /**
-   * Shows each refresh once: it moves from the member that had the turn to the middle, then the new
-   * token moves to all members.
+   * Shows each refresh once: it moves from the member that had the refresh lock to the middle, then
+   * the new token moves to all members.
    */
   #move({ holder, refreshes }: TimedDashboardState): void {
     const newest = refreshes.at(-1)

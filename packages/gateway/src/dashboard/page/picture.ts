@@ -51,7 +51,7 @@ export interface DashboardState {
   readonly life: { readonly fromMs: number; readonly untilMs: number } | null
   readonly quorum: boolean
   readonly leader: string | null
-  /** The member that has the turn. */
+  /** The member that has the refresh lock. */
   readonly holder: string | null
   readonly members: readonly Member[]
   /** Which members are connected with each other, as far as this member knows. */
@@ -99,7 +99,7 @@ export interface Refresh {
   readonly atMs: number
   readonly epoch: number
   readonly generation: number
-  /** The time from the turn to the token, in ms. */
+  /** The time from the refresh lock to the token, in ms. */
   readonly ms: number
   readonly who: string | null
 }
@@ -128,7 +128,7 @@ export interface ActivityEntry {
   /** An {@link Event}, or one of the demonstration's own events. */
   readonly what: string
   readonly who: string | null
-  /** A generation for a token or a turn. For other events an epoch, or null. */
+  /** A generation for a token or a refresh lock. For other events an epoch, or null. */
   readonly number: number | null
   readonly ms: number | null
   /** True if the user did it by hand. */

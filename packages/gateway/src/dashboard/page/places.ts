@@ -46,7 +46,9 @@ export function layOutMembers(members: readonly Member[]): Map<string, Place> {
   )
 }
 
-/** Puts a name on the side away from the middle, because the turn moves through the middle. */
+/**
+ * Puts a name on the side away from the middle, because the refresh lock moves through the middle.
+ */
 export function labelPosition(
   place: Place,
   size: number,
