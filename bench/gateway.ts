@@ -33,7 +33,7 @@ export async function gateways(rounds: number): Promise<readonly Line[]> {
   print(`A gateway and its clients: ${rounds} new tokens`)
   buildPackage()
   return withCrowd(1, 0, async ({ processes: [primary], options: { profile } }) => {
-    if (primary === undefined) throw new Error("no host")
+    if (primary === undefined) throw new Error("no primary process")
     const clients = join(profile, "gateway")
     const headers = { authorization: `Bearer ${readOrCreateClientSecret(clients, "default")}` }
     const [port = 0] = await primary.ask({ type: "serve", clients })

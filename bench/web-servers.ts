@@ -19,7 +19,7 @@ import type { Usage } from "./web-instance.ts"
 
 const INSTANCES = 4
 const CONCURRENT_USERS = 32
-const LOCKS = 10
+const BATCHES = 10
 const SERVER_MS = 20
 const GOAL = 1.5
 const RIVAL = "Redis lock with a cache"
@@ -99,9 +99,9 @@ export async function webServers(users: number): Promise<readonly Line[]> {
       await serveUsers(ours, count)
       await serveUsers(theirs, count)
     }
-    await turn(users / LOCKS)
+    await turn(users / BATCHES)
     const before = [await usageOf(ours), await usageOf(theirs)] as const
-    for (let done = 0; done < LOCKS; done += 1) await turn(users / LOCKS)
+    for (let done = 0; done < BATCHES; done += 1) await turn(users / BATCHES)
     const after = [await usageOf(ours), await usageOf(theirs)] as const
     const perUser = (index: 0 | 1): number => (after[index].cpuMs - before[index].cpuMs) / users
     const grown = (index: 0 | 1): string =>

@@ -202,9 +202,9 @@ function faultRules({ expect }: TestRunner, rule: Rule): void {
   )
 
   rule("all processes see the same identifier for the store's current run", async (subject) => {
-    const lives = await Promise.all([subject.open().runId(), subject.open().runId()])
+    const runIds = await Promise.all([subject.open().runId(), subject.open().runId()])
 
-    expect(lives[0]).toBe(lives[1] ?? null)
+    expect(runIds[0]).toBe(runIds[1] ?? null)
   })
 
   rule("only the newest write can be secured", async (subject) => {

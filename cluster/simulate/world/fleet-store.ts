@@ -76,7 +76,7 @@ class Store implements MemoryEngine {
   readonly #watchers = new Set<Watcher>()
   readonly #carry: NonNullable<MemoryEngineOptions["carry"]>
   readonly #secures: boolean
-  #life = 1
+  #runId = 1
   #isReachable = true
 
   constructor({ carry = (_, arrive) => arrive(), secures = true }: MemoryEngineOptions) {
@@ -103,10 +103,10 @@ class Store implements MemoryEngine {
             this.#notify(watcher, () => watcher.changed(name, null))
         }),
       secure: (name, revision) => ask(() => this.#secure(name, revision)),
-      runId: () => ask(() => String(this.#life)),
+      runId: () => ask(() => String(this.#runId)),
       signs: (noted) =>
         ask(() => {
-          const run = String(this.#life)
+          const run = String(this.#runId)
           return { run, text: run, isNew: noted !== run }
         }),
       watch: (changed, again) => {
@@ -127,7 +127,7 @@ class Store implements MemoryEngine {
   }
 
   restart(forgotten = 0): void {
-    this.#life += 1
+    this.#runId += 1
     for (let at = 0; at < forgotten; at += 1) {
       const last = this.#unsecured.pop()
       if (last === undefined) break
@@ -162,11 +162,11 @@ class Store implements MemoryEngine {
   }
 
   #ask<T>(work: () => T): Promise<T> {
-    const life = this.#life
+    const runId = this.#runId
     return new Promise((resolve, reject) => {
       const fail = (): void =>
         reject(new QuorateError("TIMEOUT", "retryable", "the engine in memory gives no answer"))
-      const isThere = (): boolean => this.#isReachable && this.#life === life
+      const isThere = (): boolean => this.#isReachable && this.#runId === runId
       const arrive = (): void => {
         if (!isThere()) return fail()
         this.requests += 1

@@ -25,7 +25,7 @@ function interfacesOf(addresses: Readonly<Record<string, string>>): Interfaces {
   )
 }
 
-function primariesOf(addresses: Readonly<Record<string, string>>, listen = ANY): readonly string[] {
+function hostsOf(addresses: Readonly<Record<string, string>>, listen = ANY): readonly string[] {
   return dialableAddresses(listen, interfacesOf(addresses)).map(
     (address) => address.split("/")[2] ?? "",
   )
@@ -55,7 +55,7 @@ test.each([
     },
   ],
 ])("on %s the LAN comes first, then the VPN, then bridges, then loopback", (_, addresses) => {
-  expect(primariesOf({ lo: "127.0.0.1", ...addresses })).toEqual([
+  expect(hostsOf({ lo: "127.0.0.1", ...addresses })).toEqual([
     "192.168.1.7",
     "10.8.0.1",
     "172.17.0.1",
@@ -65,7 +65,7 @@ test.each([
 })
 
 test("a public address comes first, and a link-local one is left out", () => {
-  expect(primariesOf({ eth1: "10.0.0.5", eth2: "169.254.3.3", eth0: "203.0.113.7" })).toEqual([
+  expect(hostsOf({ eth1: "10.0.0.5", eth2: "169.254.3.3", eth0: "203.0.113.7" })).toEqual([
     "203.0.113.7",
     "10.0.0.5",
     "127.0.0.1",
@@ -73,14 +73,14 @@ test("a public address comes first, and a link-local one is left out", () => {
 })
 
 test("a virtual network with an unknown name is recognised by the machine being its gateway", () => {
-  expect(primariesOf({ "Ethernet 2": "192.168.56.1", br0: "192.168.1.7" })[0]).toBe("192.168.1.7")
+  expect(hostsOf({ "Ethernet 2": "192.168.56.1", br0: "192.168.1.7" })[0]).toBe("192.168.1.7")
 })
 
 test("a wildcard stands for its own family, and a specific address for itself", () => {
   const addresses = { eth0: "192.168.1.7", eth1: "2001:db8::7", eth2: "fe80::7" }
 
-  expect(primariesOf(addresses, ["/ip6/::/tcp/1"])).toEqual(["2001:db8::7", "::1"])
-  expect(primariesOf(addresses, ["/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.9/tcp/1"])).toEqual([
+  expect(hostsOf(addresses, ["/ip6/::/tcp/1"])).toEqual(["2001:db8::7", "::1"])
+  expect(hostsOf(addresses, ["/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.9/tcp/1"])).toEqual([
     "10.0.0.9",
     "127.0.0.1",
   ])
@@ -104,7 +104,7 @@ test.each([
   ["CloudflareWARP", "172.16.0.2"],
   ["clat", "192.0.0.2"],
 ])("the LAN comes before the tunnel %s at %s", (name, address) => {
-  expect(primariesOf({ [name]: address, eth0: "192.168.1.10" })[0]).toBe("192.168.1.10")
+  expect(hostsOf({ [name]: address, eth0: "192.168.1.10" })[0]).toBe("192.168.1.10")
 })
 
 test.each([

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { setImmediate as nextLock } from "node:timers/promises"
+import { setImmediate as nextTick } from "node:timers/promises"
 
 import { expect, test } from "vitest"
 
@@ -197,7 +197,7 @@ test.skipIf(process.platform !== "linux")(
     void joining.ended.then(() => (isOver = true))
     while (!isOver) {
       seen.add(argumentsOf(joining.process.pid))
-      await nextLock()
+      await nextTick()
     }
 
     expect([...seen].filter((text) => text.startsWith("quorate"))).toEqual(["quorate"])
