@@ -86,7 +86,10 @@ export interface LoginRunnerOptions {
   readonly stateMachine: StateMachine
   /** It reports back through {@link LoginRunner.applied} and {@link LoginRunner.proposalEnded}. */
   readonly proposer: SharedLog
-  /** For commands that wait for their entry. Whoever runs the log reports the outcomes to it. */
+  /**
+   * For commands that wait until their entry is applied. `ReplicatedLog` reports each outcome to
+   * it, and in a fleet `packages/fleet/src/member/login.ts` does.
+   */
   readonly proposals: Proposals
 
   // The authorization server.
