@@ -1,4 +1,4 @@
-// Who has which secret, as the tables of docs/concepts/security.md say it.
+// Who has which secret, as the tables of the manual say it.
 
 import { createHash } from "node:crypto"
 import { readFileSync } from "node:fs"
@@ -18,9 +18,9 @@ import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import { Cluster } from "../../../test/helpers/simulated-cluster.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
-/** Returns the rows of the table whose first row begins with these names. */
-function table(...names: readonly string[]): readonly (readonly string[])[] {
-  const lines = readFileSync("docs/concepts/security.md", "utf8").split("\n")
+/** Returns the rows of the page's table whose first row begins with these names. */
+function table(page: string, names: readonly string[]): readonly (readonly string[])[] {
+  const lines = readFileSync(page, "utf8").split("\n")
   const start = lines.indexOf(`| ${names.join(" | ")} | Valid until |`)
   expect(start).toBeGreaterThan(0)
   const rows = lines.slice(start + 2, lines.indexOf("", start))
@@ -60,7 +60,13 @@ test("each device can open what the manual says, also if it has kept its old key
   }
   const devices = [0, reader, witness, 1].map(opened)
 
-  const rows = table("Secret", "Full member", "Read-only member", "Witness", "Removed member")
+  const rows = table("docs/concepts/security.md", [
+    "Secret",
+    "Full member",
+    "Read-only member",
+    "Witness",
+    "Removed member",
+  ])
   expect(rows.map(([, ...cells]) => cells)).toEqual(
     [0, 1, 2].map((row) => devices.map((cells) => cells[row])),
   )
@@ -87,13 +93,13 @@ test("each secret of the gateway opens what the manual says", () => {
 
   const rights = secrets.map((secret) => new ClientFiles(clients).clientWithSecret(secret)?.rights)
 
-  const rows = table(
+  const rows = table("packages/gateway/docs/gateway.md", [
     "Secret",
     "Gets tokens",
     "Reads the status",
     "Logs in on the dashboard",
     "Uses the token endpoint",
-  )
+  ])
   expect(rows.map(([, ...cells]) => cells)).toEqual(
     rights.map((has) =>
       (["use", "look", "act", "refresh"] as const).map((right) =>
