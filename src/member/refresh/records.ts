@@ -11,7 +11,7 @@
 import { isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { CauseCode } from "../../core/oauth/types.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
-import { attemptEndTimes } from "../../core/refresh/state/refresh-limit.ts"
+import { auditRows } from "../../core/refresh/state/audit-log.ts"
 import {
   NO_LOCK,
   type AttemptKey,
@@ -120,7 +120,8 @@ function hasReplaced(answer: RecordedAnswer, { auditLog, pair, provider }: Clust
   const policy = provider?.settings.replayPolicy
   if (policy?.type !== "grace" || policy.answers !== "new" || pair === null) return false
   if (answer.key.lock !== NO_LOCK || !isBesides(answer.key, pair)) return false
-  const signedAtMs = attemptEndTimes(auditLog).at(-1) ?? Infinity
+  const rows = auditRows([...auditLog.older, ...auditLog.lines])
+  const signedAtMs = rows.findLast(({ what }) => what === "result")?.atMs ?? Infinity
   return grantedAtMs(answer.exchange) > signedAtMs + DATE_ERROR_MS
 }
 
