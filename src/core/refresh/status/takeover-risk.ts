@@ -40,7 +40,7 @@ export function previewTakeOver(
   quorum: boolean,
   hasPrevious = false,
 ): TakeOverPreview {
-  const { pair, dead, lock, provider } = state
+  const { pair, dead, lock, provider, spenders } = state
   if (pair === null) return { type: "hopeless" }
   if (dead !== null) {
     // Another attempt may help. A server may accept the token later, and older releases treated
@@ -49,10 +49,11 @@ export function previewTakeOver(
     return { type: "risky", because: "refused", holder: hasPrevious ? pair.by : null }
   }
   if (allowsTakeover(provider)) return { type: "safe" }
-  if (lock === null) {
-    return quorum ? { type: "safe" } : { type: "risky", because: "no_quorum", holder: null }
-  }
-  if (lock.doubt !== null) return { type: "risky", because: "in_doubt", holder: lock.holder }
-  if (lock.holder === self) return { type: "safe" }
-  return { type: "risky", because: "open_turn", holder: lock.holder }
+  if (lock === null && !quorum) return { type: "risky", because: "no_quorum", holder: null }
+  if (lock?.doubt != null) return { type: "risky", because: "in_doubt", holder: lock.holder }
+  if (lock !== null && lock.holder !== self)
+    return { type: "risky", because: "open_turn", holder: lock.holder }
+  // An earlier holder was removed or its lock was replaced, and its response never came.
+  const holder = spenders.at(-1)
+  return holder === undefined ? { type: "safe" } : { type: "risky", because: "in_doubt", holder }
 }

@@ -41,6 +41,13 @@ describe("the preview of a takeover", () => {
     expect(previewTakeOver(doubt, "b", true)).toEqual(risk)
   })
 
+  test("a takeover is risky if an earlier holder may have used the token", () => {
+    const risk = { type: "risky", because: "in_doubt", holder: "b" }
+
+    for (const now of [state(STRICT, LOGIN), state(STRICT, LOGIN, lock("a"))])
+      expect(previewTakeOver({ ...now, spenders: ["b"] }, "a", true)).toEqual(risk)
+  })
+
   test("a takeover of an open refresh lock is risky for all but its holder", () => {
     const open = state(LOGIN, lock("b"))
 
