@@ -69,7 +69,7 @@ export function reencryptPairAtPosition(
   return { ...pair, ...position, ...reencrypted(clusterId, pair, keyring, position, keyring) }
 }
 
-type PairPosition = Pick<TokenPair, "epoch" | "generation" | "parent">
+export type PairPosition = Pick<TokenPair, "epoch" | "generation" | "parent">
 
 /**
  * Decrypts the pair's tokens with `from` and encrypts them for another position, with the newest

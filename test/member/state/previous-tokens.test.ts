@@ -11,6 +11,7 @@ import { encryptTokenPair } from "../../../src/member/state/encrypted-tokens.ts"
 import { StateMachine } from "../../../src/member/state/state-machine.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
+import { refreshTokenOf } from "../../../cluster/simulate/world/server.ts"
 import { memoryStorage } from "../../../cluster/simulate/world/storage.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
@@ -187,31 +188,84 @@ test("two false pairs in a row that look like tokens do not displace the last go
   cluster.demand(0, true)
   await cluster.until("the server rejects it", () => cluster.status(0).stage === "relogin")
   await cluster.finish(cluster.at(0).takeOver(false))
-  await cluster.until("the good pair was refreshed", () => cluster.all("1.5"))
+  await cluster.until("the good pair was refreshed", () => cluster.all("1.4"))
 
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1 })
 })
 
 test("under strict the user decides whether the previous pair is used again, and is told the risk", async () => {
-  const cluster = await lied(STRICT, asIs)
-  await cluster.until("all have the junk", () => cluster.all("1.2"))
-  cluster.demand(0, true)
-  await cluster.until("nobody can log in", () =>
-    cluster.stages().every((stage) => stage === "relogin invalid_grant"),
-  )
+  const cluster = await rejectedForgery()
   await cluster.runFor(60_000)
   expect(cluster.world.server.counts.posts).toBe(1)
 
   const holder = cluster.member(LIAR).id
   expect(await cluster.at(1).takeOver(true)).toEqual({ type: "risky", because: "refused", holder })
   await cluster.finish(cluster.at(1).takeOver(false))
-  await cluster.until("the former pair was refreshed", () => cluster.all("1.4"))
+  await cluster.until("the former pair was refreshed", () => cluster.all("1.3"))
 
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, sentTwice: 0 })
 })
 
+/** The server has rejected a forged pair, and members 0 and 1 have the previous one. */
+async function rejectedForgery(): Promise<Cluster> {
+  const cluster = await lied(STRICT, asIs)
+  await cluster.until("all have the junk", () => cluster.all("1.2"))
+  cluster.demand(0, true)
+  await cluster.until("nobody can log in", () =>
+    cluster.stages().every((stage) => stage === "relogin invalid_grant"),
+  )
+  return cluster
+}
+
+test("a takeover never commits the previous token, which it has used", async () => {
+  const cluster = await rejectedForgery()
+  const seen = new Set()
+  cluster.at(0).subscribe((event) => {
+    if (event.type === "token") seen.add(refreshTokenOf(cluster.at(0).token()?.accessToken ?? ""))
+  })
+
+  await cluster.finish(cluster.at(1).takeOver(false))
+  await cluster.runFor(5_000)
+
+  expect(seen).toEqual(new Set([cluster.world.server.currentOf(1)]))
+})
+
+test("the pair from a takeover with the previous token survives a crash before its commit", async () => {
+  const cluster = await rejectedForgery()
+  const { network, server } = cluster.world
+  network.partition(cluster.members.map(({ id }) => [id]))
+  // A leader would have the entry on its disk.
+  const follower = cluster.status(0).role === "leader" ? 1 : 0
+  await cluster.finish(cluster.at(follower).takeOver(false))
+  await cluster.runFor(20_000)
+  expect(server.counts.refreshes).toBe(1)
+
+  cluster.member(follower).crash()
+  network.heal()
+  cluster.member(follower).start()
+  await cluster.runFor(60_000)
+
+  expect(cluster.stages()).toEqual(["ready", "ready"])
+  cluster.demand(0, true)
+  await cluster.until("the login goes on", () => server.counts.refreshes === 2, 600_000)
+  expect(server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
+})
+
+test("if the server keeps the previous token, the new pair has that token", async () => {
+  const cluster = await rejectedForgery()
+  const { server } = cluster.world
+  server.setFaults({ keepsToken: true })
+  await cluster.finish(cluster.at(1).takeOver(false))
+  await cluster.runFor(5_000)
+
+  cluster.demand(0, true)
+
+  await cluster.until("the login goes on", () => server.counts.refreshes === 2, 600_000)
+  expect(server.counts.rejected).toBe(1)
+})
+
 test("once the previous token was rejected too, the next takeover sends the current one", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Cluster.loggedIn({ fallback: "eager" })
   const { server } = cluster.world
   cluster.demand(2, true)
   await cluster.until("the others keep the previous pair", () => cluster.all("1.2"))
@@ -220,12 +274,16 @@ test("once the previous token was rejected too, the next takeover sends the curr
   await cluster.until("the server rejects it", () => cluster.status(0).stage === "relogin")
   await cluster.finish(cluster.at(0).takeOver(false))
   await cluster.runFor(5_000)
-  server.setFaults({ isWrong: false })
+  server.setFaults({ isWrong: false, keepsToken: true })
 
   await cluster.finish(cluster.at(0).takeOver(false))
 
   await cluster.until("the current pair was refreshed", () => cluster.all("1.3"))
   expect(server.counts).toMatchObject({ refreshes: 2, revoked: 0 })
+  // The rejection of the previous token must not count against the one that the server has kept.
+  for (const at of [1, 2]) cluster.member(at).crash()
+  cluster.demand(0, true)
+  await cluster.until("it refreshes alone", () => cluster.all("1.4"), 600_000)
 })
 
 const foreign = { ...junk, key: 7 }

@@ -170,7 +170,9 @@ export class LocalFallbackRefresh {
     this.#trouble = end?.cause ?? null
     if (end === null) {
       this.#failures = 0
+      // The new pair may have the same refresh token.
       this.#inDoubt.delete(lineage)
+      this.#refused.delete(lineage)
       return
     }
     this.#failures += 1

@@ -5,7 +5,7 @@
  */
 
 import { isFullMember } from "../state/members.ts"
-import type { ClockReadings, Report, ResultEntry } from "../types.ts"
+import type { ClockReadings, Report, TokenPair } from "../types.ts"
 import type { LocalFallbackOutcome } from "./offline.ts"
 import type { PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
@@ -13,8 +13,8 @@ import type { PlannerView } from "./step-output.ts"
 export class Takeover {
   readonly #parts: PlannerParts
   #isWaitingForLock = false
-  /** The previous tokens, as the successor of the rejected pair, if their refresh token was sent. */
-  #previous: ResultEntry | null = null
+  /** What became of the previous refresh token, since the current pair was committed. */
+  #previous: "untried" | "sent" | "rejected" = "untried"
 
   constructor(parts: PlannerParts) {
     this.#parts = parts
@@ -25,7 +25,11 @@ export class Takeover {
     return this.#isWaitingForLock
   }
 
-  allow({ at, leader, state }: PlannerView, previous: ResultEntry | null): void {
+  get wasPreviousRejected(): boolean {
+    return this.#previous === "rejected"
+  }
+
+  allow({ at, leader, state }: PlannerView, previous: TokenPair | null): void {
     const { consent, needs, offline, options, output, own, pairInUse } = this.#parts
     const pair = pairInUse.pair ?? state.pair
     if (pair === null) return
@@ -37,8 +41,8 @@ export class Takeover {
       if (!isFullMember(state, options.self)) return
       // A pair that follows the rejected one is better than the previous one.
       const tried = pairInUse.pair === null ? previous : null
-      this.#previous = tried ?? this.#previous
-      return output.add({ type: "spend-offline", pair: tried?.pair ?? pair, consent: true })
+      if (tried !== null) this.#previous = "sent"
+      return output.add({ type: "spend-offline", pair: tried ?? pair, consent: true })
     }
     needs.want(pair, true)
     consent.given(at)
@@ -47,20 +51,13 @@ export class Takeover {
     else this.#isWaitingForLock = true
   }
 
-  /**
-   * The previous tokens reach the log only once the server has accepted them. Otherwise they would
-   * take the place of newer pairs that an absent member may have.
-   */
-  granted({ pair }: ResultEntry): void {
-    if (this.#previous?.pair.lineage === pair.parent) this.#parts.uncommitted.keep(this.#previous)
-  }
-
   /** If this member holds the refresh lock now, the lock takes the consent over. */
   lockChanged(): void {
     if (this.#isWaitingForLock && this.#parts.own.allow()) this.#isWaitingForLock = false
   }
 
-  withdraw(): void {
+  currentPairChanged(): void {
+    this.#previous = "untried"
     this.#isWaitingForLock = false
     this.#parts.consent.withdraw()
   }
@@ -71,6 +68,7 @@ export class Takeover {
     retryAfterMs: number | null,
     at: ClockReadings,
   ): void {
+    if (end?.type === "rejected" && this.#previous === "sent") this.#previous = "rejected"
     const delayMs = end?.type === "retry-later" ? end.delayMs : retryAfterMs
     const isUnused = delayMs !== null || end?.type === "unsent" || end?.type === "unspent"
     if (isUnused) this.#parts.consent.notProcessed(delayMs, at)

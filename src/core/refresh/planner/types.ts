@@ -98,7 +98,7 @@ export type PlannerInput =
    * The user accepts the risk of sending the refresh token once from this member. If the server has
    * rejected it, the token of `previous` is sent instead. See `PreviousTokens`.
    */
-  | { readonly type: "consent"; readonly previous?: ResultEntry | null }
+  | { readonly type: "consent"; readonly previous?: TokenPair | null }
   /** The machine has slept, so earlier messages may be out of date. */
   | { readonly type: "resumed" }
   /** The journal contains pairs that the log may not have. */
