@@ -20,19 +20,17 @@ const HAN = /\p{Script=Han}/u
 const MADE = [
   // Finds a cause that is a field's value, a variable's value or a default.
   /\b(?:cause|trouble)(?:: | = )"(\w+)"/g,
-  /\bstopped \? "(\w+)"/g,
   /\b(?:away|causeWithoutQuorum)(?: \?\?|:.*) "(\w+)"/g,
   // Finds the causes in calls of the functions that create stages, doubts and failures.
   /\b(?:stageNow|stageWhileWaiting)\((?:"\w+"|view), "(\w+)"/g,
   /\bstageNow\(.*\? "(\w+)" : "\w+"\)/g,
-  /\bdoubt\(turn, "(\w+)"/g,
+  /\bdoubt\(lock, "(\w+)"/g,
   /(?:#end|explain)\("(\w+)"/g,
-  /#fail\("\w+", "(\w+)"/g,
   /return "([A-Z_]+)"/g,
 ] as const
 
 /** Returns every cause that is written as a string in the source code. */
-function spokenCauses(): readonly string[] {
+function spokenCauses(patterns: readonly RegExp[] = MADE): readonly string[] {
   const folders = [
     "member",
     "core/refresh",
@@ -55,7 +53,7 @@ function spokenCauses(): readonly string[] {
   return [
     ...new Set(
       texts.flatMap((text) =>
-        MADE.flatMap((made) => [...text.matchAll(made)].map((at) => at[1] ?? "")),
+        patterns.flatMap((made) => [...text.matchAll(made)].map((at) => at[1] ?? "")),
       ),
     ),
   ].filter((word) => word !== "none" && !STAGES.some((stage) => stage === word))
@@ -131,4 +129,8 @@ describe("causes of a stage", () => {
 
     expect(wordless).toEqual([])
   })
+})
+
+test("each pattern still finds a cause, so that a rename in the source can't hide one", () => {
+  expect(MADE.filter((made) => spokenCauses([made]).length === 0)).toEqual([])
 })
