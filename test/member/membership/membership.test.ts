@@ -106,7 +106,7 @@ describe("a member that leaves", () => {
   test("a member that may be sending the refresh token cannot leave", async () => {
     const cluster = await Cluster.loggedIn()
     cluster.demand(1, true)
-    await cluster.until("a turn is open", () => cluster.status(0).holder !== null)
+    await cluster.until("a lock is open", () => cluster.status(0).holder !== null)
     const holder = cluster.members.findIndex(({ id }) => id === cluster.status(0).holder)
 
     await expect(cluster.finish(cluster.at(holder).leave())).rejects.toMatchObject({

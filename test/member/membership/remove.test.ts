@@ -75,7 +75,7 @@ test("a pair that was received before a removal and committed after it is encryp
   await cluster.until("it has the token", () => cluster.all("1.1"))
   const { id } = cluster.status(removed).members.find(({ self }) => self) ?? { id: "" }
   cluster.demand(1)
-  await cluster.until("it has a turn", () => cluster.status(1).holder === cluster.member(1).id)
+  await cluster.until("it has a lock", () => cluster.status(1).holder === cluster.member(1).id)
   cluster.world.network.partition([
     [cluster.member(1).id],
     cluster.members.filter(({ at }) => at !== 1).map((member) => member.id),

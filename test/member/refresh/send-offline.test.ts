@@ -349,7 +349,7 @@ describe("the user's command", () => {
   test("the holder of an open refresh lock cannot be removed unless the person says that it is gone", async () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120 })
     cluster.demand(1, true)
-    await cluster.until("a turn is open", () => cluster.status(0).holder !== null)
+    await cluster.until("a lock is open", () => cluster.status(0).holder !== null)
     const { holder } = cluster.status(0)
     const gone = cluster.members.find(({ id }) => id === holder)
     gone?.crashMachine()

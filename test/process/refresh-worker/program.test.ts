@@ -329,14 +329,14 @@ test("a refresh worker that got its order before the refresh lock sends when its
   expect(server.posts).toBe(1)
 })
 
-test.for(["is refused its turn", "gets no answer", "loses its host"])(
+test.for(["is refused its lock", "gets no answer", "loses its host"])(
   "a refresh worker that got its order before the refresh lock and %s sends nothing, and the refresh lock is not in doubt",
   async (fate) => {
     const [at, server] = [newProfile(), await tokenEndpoint()]
     const { exit, pipe } = await oldPrimary(at, server)
 
     if (fate === "loses its host") pipe.end()
-    else if (fate === "is refused its turn") pipe.write(encodePipeMessage({ type: "withdrawn" }))
+    else if (fate === "is refused its lock") pipe.write(encodePipeMessage({ type: "withdrawn" }))
     await exit
 
     expect(courier(at, null).sends(KEY)).toBe(0)

@@ -220,7 +220,7 @@ test("a pair whose refresh token was sent twice is not refreshed while such a re
   ).toBe(-Infinity)
 })
 
-describe("turns in doubt in the log", () => {
+describe("refresh locks in doubt in the log", () => {
   const before = state(LOGIN, lockEntry(), report(2, DOUBT))
 
   test("a second request that did not leave does not end the doubt", () => {

@@ -86,7 +86,7 @@ describe("login and logout", () => {
   })
 })
 
-describe("turns", () => {
+describe("refresh locks", () => {
   test("a refresh lock's number is the index of its log entry", () => {
     const after = state(STRICT, LOGIN, lock("b"))
 
@@ -246,7 +246,7 @@ describe("refresh results", () => {
   })
 })
 
-describe("reports of turns without a result", () => {
+describe("reports of locks without a result", () => {
   test("a report of an unspent token ends the refresh lock and counts as a failure", () => {
     expect(state(LOGIN, lock(), report(2, UNSPENT))).toMatchObject({ lock: null, failures: 1 })
   })

@@ -69,7 +69,7 @@ test("a recovery puts the open refresh lock of a lost member in doubt, as if its
   expect(held).toMatchObject({ holder: "b.7", doubt: { spent: false, sends: 2, sinceMs: 50 } })
 })
 
-test("a recovery leaves the survivor's own turn to its record, unless its store was restored", () => {
+test("a recovery leaves the survivor's own lock to its record, unless its store was restored", () => {
   const before = state(STRICT, LOGIN, lock("a"))
 
   expect(recovered(before, A).lock).toMatchObject({ holder: "a.7", doubt: null })

@@ -53,7 +53,7 @@ test.each<[string, Partial<TokenPair>]>([
   expect(resultStatement("c", { ...FULL, ...change }, 7)).not.toBe(resultStatement("c", FULL, 7))
 })
 
-test("the signed text of a refresh result depends on its cluster and turn", () => {
+test("the signed text of a refresh result depends on its cluster and lock", () => {
   const text = resultStatement("c", FULL, 7)
 
   expect(resultStatement("d", FULL, 7)).not.toBe(text)

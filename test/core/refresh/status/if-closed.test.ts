@@ -63,7 +63,7 @@ test.each([
 test.each<[string, ClusterState, string | null]>([
   ["this one is refreshing", state(LOGIN, lock("a")), "refreshing"],
   ["another one is refreshing", state(LOGIN, lock("b")), "b"],
-  ["one that is away has the turn", state(LOGIN, lock("c")), "in_doubt"],
+  ["one that is away has the lock", state(LOGIN, lock("c")), "in_doubt"],
   ["the last answer was lost", state(LOGIN, lock("a"), report(2, DOUBT)), "in_doubt"],
   [
     "it was lost, and the server takes a token twice",

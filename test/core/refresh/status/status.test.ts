@@ -59,7 +59,7 @@ const nobody = { reachable: (id: string) => id === "a" }
 describe("the stage while the token is valid", () => {
   test.each<[string, ClusterState, Partial<StageView>, string]>([
     ["at rest", state(LOGIN), {}, "ready"],
-    ["while a turn is open", state(LOGIN, lock()), {}, "refreshing"],
+    ["while a lock is open", state(LOGIN, lock()), {}, "refreshing"],
     ["without quorum", state(LOGIN), { quorum: false }, "ready no_quorum"],
     [
       "without quorum, and with a device that is too old",
@@ -82,7 +82,7 @@ describe("the stage while the token is valid", () => {
       "ready outdated",
     ],
     [
-      "after the store failed in a turn",
+      "after the store failed in a lock",
       state(LOGIN, lock()),
       { stopped: true },
       "ready store_failed",
