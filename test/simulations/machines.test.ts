@@ -4,6 +4,8 @@
 import { expect, test } from "vitest"
 
 import { randomIntBelow, seededRandom } from "../../src/core/base/random.ts"
+import { Machines } from "../../cluster/simulate/story/machines.ts"
+import type { StoryContext } from "../../cluster/simulate/story/people.ts"
 import { pick } from "../../cluster/simulate/world/pick.ts"
 import {
   IGNORE_ALL,
@@ -208,4 +210,20 @@ test("if all machines but one fall asleep with all their members, the remaining 
     await cluster.until(`${last} refreshes, seed ${seed}`, isNew)
     expect(cluster.status(at).quorum).toBe(true)
   }
+})
+
+// Found by seed 9100142. The checks that follow in a story need the members awake.
+test("a story wakes its machines even if the last one has no member left that could refresh", async () => {
+  const { members, world } = await Cluster.loggedIn({ real: false })
+  const notes: string[] = []
+  const circle = { counts: () => notes.length === 0, isFull: () => true }
+  const note = (line: string): void => void notes.push(line)
+  const story = { note, people: { circle }, random: seededRandom(1), world }
+  // With this seed, the members share machines.
+  const machines = new Machines(story as unknown as StoryContext, 1)
+
+  expect(await machines.end()).toBe(null)
+
+  expect(notes).toContainEqual(expect.stringContaining("sleeps, with m"))
+  expect(members.filter(({ asleep }) => asleep)).toHaveLength(0)
 })
