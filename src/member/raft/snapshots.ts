@@ -55,10 +55,15 @@ export class Snapshots {
     this.previousTokens = new PreviousTokens({ crypto, identity, self, stateMachine })
   }
 
-  /** @param currentPairChanged true if there is a new current pair since the last clean-up. */
+  /**
+   * Only a newer pair postpones the clean-up of a pair, because a crash before it loses the pair.
+   *
+   * @param currentPairChanged true if there is a new current pair since the last clean-up.
+   */
   scheduleCleanUp(currentPairChanged = false): void {
     const { clock } = this.#options
-    this.#currentPairChanged ||= currentPairChanged
+    if (this.#currentPairChanged && !currentPairChanged) return
+    this.#currentPairChanged = currentPairChanged
     this.#cancel()
     this.#cancel = clock.timer(clock.nowMs() + CLEAN_UP_AFTER_MS, () => this.cleanUp())
   }
@@ -93,7 +98,8 @@ export class Snapshots {
     const { listener, runner, stateMachine } = this.#options
     const { state } = stateMachine
     this.#hasNewRoster ||= levelOf(state) >= 2 && hasNewRoster(before, state)
-    if (this.#isPostponed || this.#hasNewRoster) this.scheduleCleanUp(this.#isPostponed)
+    const isNeeded = this.#isPostponed || this.#hasNewRoster
+    if (isNeeded && !this.#currentPairChanged) this.scheduleCleanUp(this.#isPostponed)
     const result = this.previousTokens.applied(before)
     if (result !== null) listener.replacementFound(result)
     const { applied, snapshotIndex } = runner.status
