@@ -336,6 +336,20 @@ export class LoginCommands {
     tryOrNull(() => storage.writeBlob("logout", Buffer.from(String(this.#loggedOutEpoch), "utf8")))
   }
 
+  /**
+   * Called when this member has caught up with a recovered cluster, and handed in its pair. That log
+   * may be older than the logouts here, and uses their epochs again for logins that follow them.
+   *
+   * @throws QuorateError kind `store`.
+   */
+  carriedOver(): void {
+    const { epoch } = this.#stateMachine.state
+    if (this.isLogoutOrdered && this.#withheldEpoch > epoch) this.#withholdUpTo(epoch)
+    if (this.#loggedOutEpoch <= epoch) return
+    this.#saveLogout(epoch)
+    this.#loggedOutEpoch = epoch
+  }
+
   #saveLogout(epoch: Epoch): void {
     const { storage } = this.#options
     storage.writeBlob("logout", Buffer.from(String(epoch), "utf8"))

@@ -269,3 +269,60 @@ test("the mark of a committed logout ends with the next snapshot", async () => {
   const mark = cluster.member(1).disk.durable().blobs.get("logout")
   expect(Buffer.from(mark ?? []).toString()).toBe("0")
 })
+
+describe("a recovery from an older log uses epochs again", () => {
+  /** Only m1 runs afterwards, with the log of epoch 1. */
+  async function recoverAfter(steps: (cluster: Cluster) => Promise<void>): Promise<Cluster> {
+    const cluster = await withoutVoter()
+    for (const at of [1, 3]) cluster.member(at).crash()
+    cluster.member(0).start()
+    await cluster.runFor(5_000)
+    await steps(cluster)
+    for (const member of cluster.members) member.crash()
+    cluster.member(1).start()
+    await cluster.finish(cluster.at(1).recover(false))
+    await cluster.runFor(5_000)
+    return cluster
+  }
+
+  test("and an earlier logout ends the old login, but no new one", async () => {
+    const cluster = await recoverAfter(async (before) => {
+      for (const _ of [2, 3]) await before.login(0)
+      await before.finish(before.at(0).logout())
+    })
+    cluster.member(0).start()
+    await cluster.runFor(60_000)
+    expect(cluster.heads()).toEqual(["-", "-"])
+
+    await cluster.login(1)
+    await cluster.runFor(5_000)
+
+    expect(cluster.heads()).toEqual(["3.1", "3.1"])
+  })
+
+  test.each([
+    { isReplaced: false, epoch: 3 },
+    { isReplaced: true, epoch: 2 },
+  ])("and a device withholds the login $epoch, but no new one", async ({ epoch, isReplaced }) => {
+    const cluster = await recoverAfter(async (before) => {
+      before.world.network.partition([])
+      for (const _ of [2, 3]) await before.login(0)
+      await before.finish(before.at(2).logout())
+      before.world.network.heal()
+      await before.until("it is ordered", () => before.state(2).epoch === 3, 120_000)
+      await before.runFor(5_000)
+    })
+    if (isReplaced) await cluster.login(1)
+    cluster.member(2).start()
+    await cluster.runFor(60_000)
+    cluster.member(2).crash()
+    cluster.member(2).start()
+    await cluster.runFor(20_000)
+    expect(cluster.heads()).toEqual([`${epoch}.1`, "-"])
+
+    await cluster.login(1)
+    await cluster.runFor(5_000)
+
+    expect(cluster.heads()).toEqual([`${epoch + 1}.1`, `${epoch + 1}.1`])
+  })
+})

@@ -30,6 +30,8 @@ import { StateMachine } from "../state/state-machine.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 
 export interface CarryOverOptions {
+  /** Called when the new log has decided. After a crash or an error it is called again. */
+  readonly carriedOver: () => void
   readonly crypto: Crypto
   readonly founders: MembersFile
   readonly identity: Identity
@@ -114,6 +116,7 @@ export class CarryOver {
     try {
       const entry = this.#entryOf(oldCluster)
       if (entry !== null) await proposals.submit(entry)
+      this.#options.carriedOver()
       this.#options.storage.writeBlob("estate", NOTHING)
       this.#oldCluster = null
     } catch {
