@@ -184,6 +184,8 @@ export class Member {
    * stayed awake after all.
    */
   pauseForSleep(): void {
+    // An earlier sleep that is noticed only now must not count as the end of this one.
+    this.context.sleep.check()
     this.#parts.log?.info("the machine is about to sleep")
     // The application announces sleeps, so it will also announce the next one.
     this.#parts.run.handsOver = true
@@ -207,6 +209,7 @@ export class Member {
     log?.info("resumed from sleep, or the network changed")
     this.login.loginRunner.effectRunner.resume()
     this.login.peerCheck.woke()
+    this.membership.gracefulLeave.woke()
     voting.memberStays(context.self)
     this.login.loginRunner.decide({ type: "resumed" })
     runner.input({ type: "resumed" })
