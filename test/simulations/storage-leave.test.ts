@@ -1,4 +1,4 @@
-// Replacing one of the two devices that vote with a storage witness.
+// A storage witness, or one of the two devices that vote with it, leaves the cluster.
 
 import { expect, test } from "vitest"
 
@@ -24,4 +24,19 @@ test("a device leaves its vote to a new one only while the other voter is connec
   apart.part()
   expect(await apart.visits(successor, desk)).toEqual([true, true])
   expect(apart.harm).toEqual([])
+})
+
+test("each device deletes the bucket's keys once it no longer needs a removed witness", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop } = apart
+  const haveKeys = (): readonly boolean[] =>
+    home.devices.map(({ member }) => member.disk.durable().blobs.get("witness-keys")?.length === 4)
+  for (const { member } of [desk, laptop])
+    member.disk.openStorage().writeBlob("witness-keys", Buffer.from("keys"))
+  await apart.open(desk)
+  await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+  await home.runFor(30_000)
+  expect(haveKeys()).toEqual([false, true])
+  await apart.meet()
+  expect(haveKeys()).toEqual([false, false])
 })

@@ -17,3 +17,13 @@ export function writeNote(storage: Storage, change: Partial<WitnessNote>): Witne
   if (!isDeepStrictEqual(note, before)) storage.writeBlob("witness", encodePart(note))
   return note
 }
+
+/**
+ * Deletes the saved keys of the bucket, unless a new setup has just saved them.
+ *
+ * @throws QuorateError kind `store`.
+ */
+export function deleteBucketKeys(storage: Storage): void {
+  const hasKeys = (storage.readBlob("witness-keys")?.length ?? 0) > 0
+  if (hasKeys && !readNote(storage).mayAdd) storage.writeBlob("witness-keys", new Uint8Array())
+}

@@ -177,8 +177,8 @@ function knownKeys(
   { storage }: Device,
   atRest: AtRestCipher,
 ): () => readonly BucketKeys[] {
-  const sealed = storage.readBlob(KEYS_BLOB)
-  const text = sealed === null ? "null" : Buffer.from(atRest.open(sealed, KEYS_BLOB)).toString()
+  const sealed = storage.readBlob(KEYS_BLOB) ?? new Uint8Array()
+  const text = sealed.length === 0 ? "null" : Buffer.from(atRest.open(sealed, KEYS_BLOB)).toString()
   const saved = JSON.parse(text) as SavedKeys | null
   const own = saved?.url === url ? saved.keys : undefined
   return () => {
