@@ -36,7 +36,7 @@ test.each<[unknown, RegExp]>([
   expect(String(error)).not.toContain(KEY.toString("base64"))
 })
 
-test("a fleet's key can come from the environment, a file or a program", async () => {
+test("a fleet's key can come from the environment or a file", async () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-key-"))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const text = KEY.toString("base64")
@@ -44,13 +44,17 @@ test("a fleet's key can come from the environment, a file or a program", async (
   vi.stubEnv("FLEET_KEY", text)
   onTestFinished(() => void vi.unstubAllEnvs())
   const places: FleetKey[] = ["env:FLEET_KEY", `file:${directory}/key`]
-  if (isPosix) {
-    writeFileSync(join(directory, "ask"), `#!/bin/sh\necho ${text}\n`)
-    chmodSync(join(directory, "ask"), 0o700)
-    places.push(`command:${directory}/ask`)
-  }
 
   for (const place of places) expect(Buffer.from(await readFleetKey(place))).toEqual(KEY)
+})
+
+test.runIf(isPosix)("a fleet's key can come from a program", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-key-"))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  writeFileSync(join(directory, "ask"), `#!/bin/sh\necho ${KEY.toString("base64")}\n`)
+  chmodSync(join(directory, "ask"), 0o700)
+
+  expect(Buffer.from(await readFleetKey(`command:${directory}/ask`))).toEqual(KEY)
 })
 
 test("an error about a fleet's key names the place of the key, and never contains the key", async () => {
