@@ -1,4 +1,5 @@
-// @module-tag full
+// @module-tag long
+
 // A process of a fleet that is killed during a refresh leaves the server's response in its spool.
 // The tests show which process saves that answer in the store.
 
@@ -125,39 +126,45 @@ test.runIf(isPosix)(
   },
 )
 
-test("workers that share a spool use the response of a killed one, even if all of them want a newer token at the same time", async () => {
-  const as = await server()
-  const world: World = {
-    as,
-    spool: directory(),
-    store: memoryEngine(),
-    asked: [],
-    isStopped: false,
-  }
-  const first = started(world)
-  const names = ["acme", "globex"]
-  for (const name of names) await login(as, await first.accounts.open(name))
-  expect([...first.accountsInLog]).toEqual(names)
-  const others = [started(world), started(world), started(world)]
-  for (const { accounts } of others) for (const name of names) await accounts.getToken(name)
-  as.knobs.delayAfterCommitMs = 1_000
-  const force = (accounts: Accounts, name: string): void => {
-    void accounts.open(name).then((session) => session.getToken({ mode: "force" }).catch(() => {}))
-  }
-  for (const name of names) force(first.accounts, name)
-  await vi.waitFor(() => expect(as.counters().refreshes).toBe(names.length))
-
-  for (const { accounts } of others) for (const name of names) force(accounts, name)
-  await first.kill()
-
-  for (const { accounts } of others) {
-    for (const name of names) {
-      const session = await accounts.open(name)
-      await vi.waitFor(() => expect(session.status().generation).toBe(2))
+test(
+  "workers that share a spool use the response of a killed one, even if all of them want a newer token at the same time",
+  { tags: "full" },
+  async () => {
+    const as = await server()
+    const world: World = {
+      as,
+      spool: directory(),
+      store: memoryEngine(),
+      asked: [],
+      isStopped: false,
     }
-  }
-  expect(as.counters()).toMatchObject({ posts: names.length, tokensSentTwice: 0 })
-})
+    const first = started(world)
+    const names = ["acme", "globex"]
+    for (const name of names) await login(as, await first.accounts.open(name))
+    expect([...first.accountsInLog]).toEqual(names)
+    const others = [started(world), started(world), started(world)]
+    for (const { accounts } of others) for (const name of names) await accounts.getToken(name)
+    as.knobs.delayAfterCommitMs = 1_000
+    const force = (accounts: Accounts, name: string): void => {
+      void accounts
+        .open(name)
+        .then((session) => session.getToken({ mode: "force" }).catch(() => {}))
+    }
+    for (const name of names) force(first.accounts, name)
+    await vi.waitFor(() => expect(as.counters().refreshes).toBe(names.length))
+
+    for (const { accounts } of others) for (const name of names) force(accounts, name)
+    await first.kill()
+
+    for (const { accounts } of others) {
+      for (const name of names) {
+        const session = await accounts.open(name)
+        await vi.waitFor(() => expect(session.status().generation).toBe(2))
+      }
+    }
+    expect(as.counters()).toMatchObject({ posts: names.length, tokensSentTwice: 0 })
+  },
+)
 
 test("a process that starts before its store never returns a token that has expired in the meantime", async () => {
   const as = await server({ accessTokenTtlSeconds: 1 })

@@ -1,3 +1,5 @@
+// @module-tag long
+
 // Profiles that are restored from a backup although their login has continued. Their refresh tokens
 // were used long ago.
 
@@ -68,7 +70,6 @@ const UNHARMED = { tokensSentTwice: 0, familiesRevoked: 0 }
 
 test.each(["its note", "the other device"])(
   "a restored device that decided alone learns of its state from %s, sends no old refresh token, and the login continues",
-  { tags: "full" },
   async (teller) => {
     const one = await lab()
     const { desk, phone } = await deskAndPhone(one)
@@ -130,7 +131,6 @@ test.each(["SIGTERM", "SIGKILL"] as const)(
 
 test.each(["its profile", "its home folder, with the notes about the profile,"])(
   "if a backup is older than the other devices and %s comes back, the restored device sends no old refresh token, and the others can continue",
-  { tags: "full" },
   async (what) => {
     const one = await lab()
     await one.loggedIn()
@@ -202,7 +202,6 @@ test(
 
 test.runIf(process.platform === "linux")(
   "a device that was only moved names the commands that help, and goes on after one question of `up`",
-  { tags: "full" },
   async () => {
     const one = await lab()
     await one.loggedInWith("--listen", "127.0.0.2:0")

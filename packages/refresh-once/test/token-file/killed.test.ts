@@ -1,4 +1,4 @@
-// @module-tag full
+// @module-tag long
 
 // A tool that is killed in the middle of a refresh, at each of its steps. The server ends the login
 // if a refresh token comes twice.
@@ -10,7 +10,8 @@ import { expect, test, vi } from "vitest"
 import { refreshFile } from "../../src/token-file/index.ts"
 import { lockHolders, tool } from "./tool.ts"
 
-const patient = { timeout: 60_000 }
+/** `lockHolders` reads /proc. */
+const hasProc = process.platform === "linux"
 
 test.each(["SIGKILL", "SIGINT"] as const)(
   "a tool that ends by %s while the response is on its way loses nothing",
@@ -34,59 +35,70 @@ test.each(["SIGKILL", "SIGINT"] as const)(
   },
 )
 
-test("eight commands, of which some are killed at any moment, never send a refresh token twice", async () => {
-  const { as, logIn, run } = await tool({ delayBeforeCommitMs: 20, delayAfterCommitMs: 20 })
-  for (let round = 0; round < 3; round += 1) {
+test(
+  "eight commands, of which some are killed at any moment, never send a refresh token twice",
+  { tags: "full" },
+  async () => {
+    const { as, logIn, run } = await tool({ delayBeforeCommitMs: 20, delayAfterCommitMs: 20 })
+    for (let round = 0; round < 3; round += 1) {
+      await logIn()
+      const commands = Array.from({ length: 8 }, () => run())
+      // As many moments as rounds and commands: from the start of Node to after the refresh.
+      for (const [index, { child }] of commands.slice(0, 5).entries())
+        setTimeout(() => child.kill("SIGKILL"), 150 * (index + 1) + 50 * round)
+      const left = await Promise.all(commands.slice(5).map(({ output }) => output))
+
+      expect(new Set(left).size).toBe(1)
+      expect(left[0]).toMatch(/^[\w-]{20,}$/)
+    }
+    expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
+  },
+)
+
+test.runIf(hasProc)(
+  "a token whose response was lost is not sent again while the access token lives, and then once",
+  async () => {
+    const { as, file, logIn, options, run, tokens } = await tool({ delayBeforeCommitMs: 60_000 })
+    await logIn({ expires_at: Math.floor(Date.now() / 1_000) + 600 })
+    const { output } = run({ minTtlMs: 3_600_000 })
+    await vi.waitFor(() => expect(as.counters().posts).toBe(1))
+    // The tool, and the process that refreshes for it.
+    for (const pid of lockHolders(file)) process.kill(pid, "SIGKILL")
+    await output
+    as.knobs.delayBeforeCommitMs = 0
+    const rejected = String(tokens()["access_token"])
+
+    expect(await refreshFile(file, { ...options, minTtlMs: 3_600_000 })).toMatchObject({
+      access_token: rejected,
+    })
+    expect(as.counters()).toMatchObject({ posts: 1 })
+
+    await refreshFile(file, { ...options, rejected })
+    expect(as.counters()).toMatchObject({ posts: 2 })
+  },
+)
+
+test.runIf(hasProc)(
+  "a login that is made during a refresh wins, and one whose file is gone needs a new login",
+  { tags: "full" },
+  async () => {
+    const { as, file, logIn, rotated, run, tokens } = await tool({ delayAfterCommitMs: Infinity })
     await logIn()
-    const commands = Array.from({ length: 8 }, () => run())
-    // As many moments as rounds and commands: from the start of Node to after the refresh.
-    for (const [index, { child }] of commands.slice(0, 5).entries())
-      setTimeout(() => child.kill("SIGKILL"), 150 * (index + 1) + 50 * round)
-    const left = await Promise.all(commands.slice(5).map(({ output }) => output))
+    const first = run()
+    await rotated(1)
+    const newer = await logIn({ expires_at: 4_000_000_000 })
+    as.knobs.delayAfterCommitMs = 0
+    await first.output
+    expect(tokens()).toMatchObject({ refresh_token: newer })
 
-    expect(new Set(left).size).toBe(1)
-    expect(left[0]).toMatch(/^[\w-]{20,}$/)
-  }
-  expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
-})
+    await logIn()
+    as.knobs.delayAfterCommitMs = Infinity
+    const second = run()
+    await rotated(2)
+    unlinkSync(file)
+    as.knobs.delayAfterCommitMs = 0
 
-test("a token whose response was lost is not sent again while the access token lives, and then once", async () => {
-  const { as, file, logIn, options, run, tokens } = await tool({ delayBeforeCommitMs: 60_000 })
-  await logIn({ expires_at: Math.floor(Date.now() / 1_000) + 600 })
-  const { output } = run({ minTtlMs: 3_600_000 })
-  await vi.waitFor(() => expect(as.counters().posts).toBe(1), patient)
-  // The tool, and the process that refreshes for it.
-  for (const pid of lockHolders(file)) process.kill(pid, "SIGKILL")
-  await output
-  as.knobs.delayBeforeCommitMs = 0
-  const rejected = String(tokens()["access_token"])
-
-  expect(await refreshFile(file, { ...options, minTtlMs: 3_600_000 })).toMatchObject({
-    access_token: rejected,
-  })
-  expect(as.counters()).toMatchObject({ posts: 1 })
-
-  await refreshFile(file, { ...options, rejected })
-  expect(as.counters()).toMatchObject({ posts: 2 })
-})
-
-test("a login that is made during a refresh wins, and one whose file is gone needs a new login", async () => {
-  const { as, file, logIn, rotated, run, tokens } = await tool({ delayAfterCommitMs: Infinity })
-  await logIn()
-  const first = run()
-  await rotated(1)
-  const newer = await logIn({ expires_at: 4_000_000_000 })
-  as.knobs.delayAfterCommitMs = 0
-  await first.output
-  expect(tokens()).toMatchObject({ refresh_token: newer })
-
-  await logIn()
-  as.knobs.delayAfterCommitMs = Infinity
-  const second = run()
-  await rotated(2)
-  unlinkSync(file)
-  as.knobs.delayAfterCommitMs = 0
-
-  expect(await second.output).toBe("LOGIN_REQUIRED no_credentials")
-  expect(lockHolders(file)).toEqual([])
-})
+    expect(await second.output).toBe("LOGIN_REQUIRED no_credentials")
+    expect(lockHolders(file)).toEqual([])
+  },
+)
