@@ -312,9 +312,7 @@ declare global {
   const authProvider: import("@modelcontextprotocol/client").OAuthClientProvider
   const StreamableHTTPClientTransport: typeof import("@modelcontextprotocol/client").StreamableHTTPClientTransport
   const url: URL
-  const yourRequest: URLSearchParams
   const gatewaySecret: string
-  const typedIn: string
   function show(text: string): void
   function showBanner(title: string, detail: string | null, action: string | null): void
   function askUser(title: string, warning: string | undefined): Promise<boolean>
