@@ -8,13 +8,14 @@ import type {
   Coordinator,
   CurrentToken,
 } from "../../../src/core/ports/coordinator.ts"
-import { isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
+import { isOlder, isSameVersion, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import type { Sending, SimulatedMember } from "../world/watch.ts"
 import type { Checking } from "./checking.ts"
 import type { Risk } from "./exceptions.ts"
 import {
   haveSameVersion,
+  isAlone,
   nameOf,
   newestAccessToken,
   noFalseRelogin,
@@ -80,13 +81,22 @@ export class Pairs {
     this.#recorded.push({ epoch, generation: generation + 1, refreshToken, request })
   }
 
-  /** The member's current pair is in the log. */
+  /** The log has a pair with the version of the member's current one. */
   committed(coordinator: Coordinator, version: TokenVersion): void {
     const token = coordinator.token()
     const refreshToken = refreshTokenOf(newestAccessToken(token))
     if (token !== null && !this.#committed.has(refreshToken) && !isFull(coordinator)) return
+    if (coordinator.status().leader === null && this.#isRival(refreshToken, version)) return
     if (token !== null) this.#committed.set(refreshToken, version)
     this.newest = newerOf(this.newest, version)
+  }
+
+  /** True if the pair was fetched without the lock, and the log has another one in its place. */
+  #isRival(refreshToken: string, version: TokenVersion): boolean {
+    return (
+      this.recordedWith(refreshToken).some(({ request }) => isAlone(request)) &&
+      [...this.#committed].some(([token, at]) => token !== refreshToken && isSameVersion(at, version))
+    )
   }
 
   /** A member knows of this epoch, so all earlier logins are over. */
