@@ -4,7 +4,7 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import type { RefreshRequest, RefreshWorker } from "../../core/ports/refresh-worker.ts"
+import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
 import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
@@ -16,18 +16,8 @@ import {
   type ResultEntry,
   type TokenPair,
   type TokenVersion,
-  type MemberId,
 } from "../../core/refresh/types.ts"
-import type { StateMachine } from "../state/state-machine.ts"
-import type { ServerClock } from "../time/server-clock.ts"
-import type { CurrentEndpoint } from "../types.ts"
-import {
-  attemptKey,
-  isOtherAccount,
-  type ResultBuilder,
-  type TimedExchange,
-  retryWaitLogFields,
-} from "./result.ts"
+import { attemptKey, isOtherAccount, type TimedExchange, retryWaitLogFields } from "./result.ts"
 import {
   GOING_TO_SLEEP,
   type SendHistory,
@@ -35,9 +25,8 @@ import {
   type Refusal,
   sendIfAllowed,
   TOO_LATE,
-  type SendGate,
 } from "./send-gate.ts"
-import type { Targets } from "./targets.ts"
+import type { RefreshSenderOptions } from "./send.ts"
 
 /**
  * The outcome of the attempt. Either `result` has the new pair, or `end` says why there is none.
@@ -49,27 +38,14 @@ export interface OfflineResult {
 
 const ended = (end: LocalFallbackOutcome): OfflineResult => ({ end, result: null })
 
-export interface OfflineSenderOptions {
-  readonly endpoint: CurrentEndpoint
-  readonly gate: SendGate
-  readonly resultBuilder: ResultBuilder
-  readonly self: MemberId
-  readonly server: ServerClock
-  readonly stateMachine: StateMachine
-  readonly targets: Targets
-  readonly worker: RefreshWorker
-}
-
 export class OfflineSender {
-  readonly #options: OfflineSenderOptions
-  readonly #resultBuilder: ResultBuilder
+  readonly #options: RefreshSenderOptions
   /** The pair of the current attempt, which may still wait for the peers. */
   #planned: TokenPair | null = null
   #sending: TokenPair | null = null
 
-  constructor(options: OfflineSenderOptions) {
+  constructor(options: RefreshSenderOptions) {
     this.#options = options
-    this.#resultBuilder = options.resultBuilder
   }
 
   /** Sends the pair's refresh token. Rejects only if the journal or the keys fail. */
@@ -159,7 +135,7 @@ export class OfflineSender {
     if (carried.type === "answered") exchange = carried.exchange
     else {
       // The refresh worker may have died after it recorded the response.
-      exchange = this.#resultBuilder.answerOf(key)
+      exchange = this.#options.resultBuilder.answerOf(key)
       if (exchange === null) return ended(carried)
     }
     const outcome = await endpoint.interpret(exchange)
@@ -176,7 +152,7 @@ export class OfflineSender {
     if (outcome.type === "granted") {
       if (isOtherAccount(pair, outcome.tokens))
         return ended({ type: "rejected", cause: "wrong_identity" })
-      const result = this.#resultBuilder.result(pair, timed, outcome.tokens, key, isRepeated)
+      const result = this.#options.resultBuilder.result(pair, timed, outcome.tokens, key, isRepeated)
       return { end: null, result }
     }
     const { cause, type } = outcome
