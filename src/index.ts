@@ -19,17 +19,11 @@ export type { ErrorCode, ErrorKind } from "./core/base/errors.ts"
 export type { TokenResponse } from "./core/oauth/types.ts"
 export { requestHeaders } from "./io/http/authorization.ts"
 export type { RequestLine } from "./io/http/authorization.ts"
-export { describeError } from "./core/refresh/status/describe-error.ts"
-export { describeStage } from "./core/refresh/status/describe.ts"
-export type { StageDescription, StageStatus } from "./core/refresh/status/describe.ts"
-export { stageTexts } from "./core/refresh/status/texts.ts"
-export type {
-  AllStageTexts,
-  Language,
-  OwnTexts,
-  Reason,
-  StageTexts,
-} from "./core/refresh/status/texts.ts"
+export { describeError } from "./core/status/describe-error.ts"
+export { describeStage } from "./core/status/describe.ts"
+export type { StageDescription, StageStatus } from "./core/status/describe.ts"
+export { stageTexts } from "./core/status/texts.ts"
+export type { AllStageTexts, Language, OwnTexts, Reason, StageTexts } from "./core/status/texts.ts"
 export type { KeyHolder } from "./core/ports/key-holder.ts"
 export { joinCluster, openAccounts, openSession, prepareJoin } from "./session/open.ts"
 export type {

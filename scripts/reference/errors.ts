@@ -4,7 +4,7 @@ import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { type CauseGroup, OWN_CAUSES } from "../../src/core/refresh/causes.ts"
-import { stageTexts } from "../../src/core/refresh/status/texts.ts"
+import { stageTexts } from "../../src/core/status/texts.ts"
 import { type GatewayCode, problem } from "../../packages/gateway/src/problem.ts"
 import { ROOT } from "../../cluster/programs.ts"
 import { declarationsOf } from "./declarations.ts"

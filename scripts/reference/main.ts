@@ -23,7 +23,7 @@ const PARTS: Readonly<Record<string, readonly [from: string, make: () => string]
   api: ["the exported types and their comments", apiReference],
   entries: ["package.json and the comments of its entries", entryReference],
   errors: ["src/core/base/errors.ts and packages/gateway/src/problem.ts", errorReference],
-  causes: ["src/core/refresh/status", causeReference],
+  causes: ["src/core/status", causeReference],
   routes: ["packages/gateway/src/openapi.json", routeReference],
   servers: ["src/core/oauth/servers", serverTable],
   secondLogins: ["src/core/oauth/servers", secondLoginTable],

@@ -24,7 +24,7 @@ import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../core/refresh/planner/types.ts"
 import type { QueueRank } from "../core/refresh/planner/schedule.ts"
 import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import { loginExpiresSoon, loginExpiryFields } from "../core/refresh/status/status.ts"
+import { loginExpiresSoon, loginExpiryFields } from "../core/status/status.ts"
 import type {
   ClusterState,
   ClockReadings,

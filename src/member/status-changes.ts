@@ -1,6 +1,6 @@
 /**
  * Tells subscribers when the stage of the login changes, and remembers when the stage began. The
- * stages themselves are derived by core/refresh/status/status.ts.
+ * stages themselves are derived by core/status/status.ts.
  */
 
 import {
@@ -8,7 +8,7 @@ import {
   type Stage,
   type DerivedStage,
   type StageView,
-} from "../core/refresh/status/status.ts"
+} from "../core/status/status.ts"
 import type { LockNumber } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 

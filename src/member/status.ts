@@ -1,6 +1,6 @@
 /**
  * Builds the `ClusterStatus` that `quorate status` and `session.status()` show.
- * core/refresh/status/status.ts derives the stage itself (`ready`, `relogin` and so on).
+ * core/status/status.ts derives the stage itself (`ready`, `relogin` and so on).
  */
 
 import { omitUndefined } from "../core/base/defined.ts"
@@ -13,9 +13,13 @@ import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-ru
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import { findMemberById, lacksRefreshToken } from "../core/refresh/state/members.ts"
-import { refreshesWithoutQuorum } from "../core/refresh/status/fail-fast.ts"
-import { loginExpiryFields, possibleTokenSenders } from "../core/refresh/status/status.ts"
+import {
+  findMemberById,
+  lacksRefreshToken,
+  possibleTokenSenders,
+} from "../core/refresh/state/members.ts"
+import { refreshesWithoutQuorum } from "../core/status/fail-fast.ts"
+import { loginExpiryFields } from "../core/status/status.ts"
 import type { ClusterState, ClockReadings, MemberId } from "../core/refresh/types.ts"
 import {
   type ClusterStatus,
@@ -35,7 +39,7 @@ import {
   quorumCriticalMembers,
   predictOutlookIfClosed,
   type OutlookView,
-} from "../core/refresh/status/if-closed.ts"
+} from "../core/status/if-closed.ts"
 import type { ClusterLogin } from "./cluster-login.ts"
 import type { Membership } from "./membership/membership.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
@@ -318,7 +322,7 @@ function unlessEmpty<T>(list: readonly T[]): readonly T[] | undefined {
 
 // Finds out which device would carry on with the refreshes if this one closed now, as far as this
 // member knows the others. If no device could do so yet, finds out from when on one can. The rules
-// are in core/refresh/status/if-closed.ts.
+// are in core/status/if-closed.ts.
 
 function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" | "irreplaceable"> {
   const { clock, replicatedLog, run, runner, self, server, stateMachine, voting } = options

@@ -8,6 +8,6 @@ export {
   findUnmetOptionAfterWait,
 } from "../core/refresh/token-request.ts"
 export type { Candidate, TokenRequirement } from "../core/refresh/token-request.ts"
-export { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
+export { needsLoginFirst } from "../core/status/fail-fast.ts"
 export { isOlder } from "../core/refresh/types.ts"
 export type { Demand, TokenVersion } from "../core/refresh/types.ts"

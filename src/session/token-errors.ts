@@ -1,4 +1,4 @@
-/** The errors that `getToken` throws. Their texts for users come from `core/refresh/status`. */
+/** The errors that `getToken` throws. Their texts for users come from `core/status`. */
 
 import {
   QuorateError,
@@ -9,10 +9,10 @@ import {
   refusedError,
 } from "../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../core/oauth/targets.ts"
-import { advise, advisesStandbyLogin } from "../core/refresh/status/advice.ts"
-import { describeStage, reasonOf } from "../core/refresh/status/describe.ts"
-import type { Reason } from "../core/refresh/status/texts.ts"
-import { permanentFailureOf } from "../core/refresh/status/fail-fast.ts"
+import { advise, advisesStandbyLogin } from "../core/status/advice.ts"
+import { describeStage, reasonOf } from "../core/status/describe.ts"
+import type { Reason } from "../core/status/texts.ts"
+import { permanentFailureOf } from "../core/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "./types.ts"
 
 export function noValidToken(): QuorateError {

@@ -16,7 +16,7 @@ import {
   lacksVoters,
   QUORUM_SEARCH_MS,
   shouldFailFast,
-} from "../core/refresh/status/fail-fast.ts"
+} from "../core/status/fail-fast.ts"
 import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
 import {
   attemptFailed,

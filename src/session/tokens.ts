@@ -12,7 +12,7 @@ import {
 } from "../core/base/errors.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import { type CoordinatorEvent, type CurrentToken, tokenFor } from "../core/ports/coordinator.ts"
-import { needsLoginFirst } from "../core/refresh/status/fail-fast.ts"
+import { needsLoginFirst } from "../core/status/fail-fast.ts"
 import { callListener } from "./call-listener.ts"
 import {
   checkGetTokenOptions,

@@ -5,7 +5,7 @@
 
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import type { TokenResponse } from "../core/oauth/types.ts"
-import type { TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
+import type { TakeOverPreview } from "../core/status/takeover-risk.ts"
 import type { Newcomer, RecoverPreview } from "../core/ports/commands.ts"
 import type { AttemptEvent, ClusterStatus } from "../core/ports/coordinator.ts"
 import type { WriteLog } from "../core/ports/log.ts"
@@ -32,9 +32,9 @@ export type {
   IfClosed,
   MemberStatus,
 } from "../core/ports/coordinator.ts"
-export type { Stage } from "../core/refresh/status/status.ts"
+export type { Stage } from "../core/status/status.ts"
 export type { LoginEnd } from "../core/ports/redirect.ts"
-export type { TakeOverPreview } from "../core/refresh/status/takeover-risk.ts"
+export type { TakeOverPreview } from "../core/status/takeover-risk.ts"
 export type { TokenTarget } from "../core/oauth/targets.ts"
 export type {
   ClusterOptions,

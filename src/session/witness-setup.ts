@@ -2,7 +2,7 @@
 
 import { QuorateError } from "../core/base/errors.ts"
 import { isStorageWitness } from "../core/refresh/state/member-id.ts"
-import { advise, hasVotingStorage } from "../core/refresh/status/advice.ts"
+import { advise, hasVotingStorage } from "../core/status/advice.ts"
 import type { ClusterStatus, Session } from "./types.ts"
 import { waitUntil } from "./wait-for-status.ts"
 

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest"
-import { expiresAtMs } from "../../src/core/refresh/status/status.ts"
-import type { ClusterState } from "../../src/core/refresh/types.ts"
+import { type ClusterState, expiresAtMs } from "../../src/core/refresh/types.ts"
 import { type StageInput, StatusChanges } from "../../src/member/status-changes.ts"
 import {
   type MemberClock,

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { describeStage } from "../../src/core/status/describe.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 /** How long members may still show a problem after the next token is there, in simulated ms. */

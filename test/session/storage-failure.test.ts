@@ -3,7 +3,7 @@
 import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
-import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { describeStage } from "../../src/core/status/describe.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import { mayCommit } from "../../src/session/process/commit-kept.ts"
 import { loginNotCommitted, timedOut } from "../../src/session/token-errors.ts"

@@ -14,8 +14,8 @@ import { defineConfig, type ViteUserConfig } from "vitest/config"
 const config: ViteUserConfig = defineConfig({
   test: {
     isolate: false,
-    include: ["test/core/{raft,refresh}/**/*.test.ts"],
-    exclude: ["test/core/raft/fuzz.test.ts", "test/core/refresh/status/causes.test.ts"],
+    include: ["test/core/{raft,refresh,status}/**/*.test.ts"],
+    exclude: ["test/core/raft/fuzz.test.ts", "test/core/status/causes.test.ts"],
   },
 })
 

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
-import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { describeStage } from "../../src/core/status/describe.ts"
 import { SHARED, twoDevices } from "./standby-household.ts"
 
 type Devices = Awaited<ReturnType<typeof twoDevices>>

@@ -7,8 +7,8 @@ import { describe, expect, test } from "vitest"
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
 import { PendingRefreshError } from "../../src/core/base/errors.ts"
-import { describeStage } from "../../src/core/refresh/status/describe.ts"
-import { stageTexts } from "../../src/core/refresh/status/texts.ts"
+import { describeStage } from "../../src/core/status/describe.ts"
+import { stageTexts } from "../../src/core/status/texts.ts"
 import { eventsOf, SHARED, twoDevices } from "./standby-household.ts"
 
 describe("the last stage", () => {

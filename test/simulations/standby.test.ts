@@ -10,7 +10,7 @@ import { HABITS } from "../../cluster/simulate/availability/habits.ts"
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { percentAnswered, TARGET } from "../../cluster/simulate/availability/report.ts"
 import { runWeek } from "../../cluster/simulate/availability/week.ts"
-import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { describeStage } from "../../src/core/status/describe.ts"
 import { eventsOf, SHARED, twoDevices } from "./standby-household.ts"
 
 describe("creating a standby login", () => {

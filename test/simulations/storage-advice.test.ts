@@ -3,8 +3,8 @@
 import { expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
-import { advise } from "../../src/core/refresh/status/advice.ts"
-import { describeStage } from "../../src/core/refresh/status/describe.ts"
+import { advise } from "../../src/core/status/advice.ts"
+import { describeStage } from "../../src/core/status/describe.ts"
 import { Apart } from "./storage-household.ts"
 
 test("an outage of the storage is named, and no standby login is offered", async () => {

@@ -5,7 +5,7 @@
 
 import { type Random, seededRandom } from "../../../src/core/base/random.ts"
 import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
-import { describeStage } from "../../../src/core/refresh/status/describe.ts"
+import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import { type Observer, observerWith } from "../story/tally.ts"
 import { pick } from "../world/pick.ts"

@@ -4,7 +4,7 @@
  */
 
 import { type Random, seededRandom } from "../../../src/core/base/random.ts"
-import { describeStage } from "../../../src/core/refresh/status/describe.ts"
+import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Device } from "./device.ts"
 import type { Habit, Use } from "./habits.ts"
 import { EVERYWHERE, HOUR_MS, Household } from "./household.ts"

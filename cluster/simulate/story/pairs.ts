@@ -95,7 +95,9 @@ export class Pairs {
   #isRival(refreshToken: string, version: TokenVersion): boolean {
     return (
       this.recordedWith(refreshToken).some(({ request }) => isAlone(request)) &&
-      [...this.#committed].some(([token, at]) => token !== refreshToken && isSameVersion(at, version))
+      [...this.#committed].some(
+        ([token, at]) => token !== refreshToken && isSameVersion(at, version),
+      )
     )
   }
 

@@ -4,7 +4,7 @@
  */
 
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
-import type { TakeOverPreview } from "../../../src/core/refresh/status/takeover-risk.ts"
+import type { TakeOverPreview } from "../../../src/core/status/takeover-risk.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import {
   clusterCoordinator,

@@ -1,6 +1,6 @@
 /** The storage of a storage witness: one object, such as a git ref or a key in a bucket. */
 
-import type { StorageProblem, StorageWarning } from "../refresh/status/storage-texts.ts"
+import type { StorageProblem, StorageWarning } from "../status/storage-texts.ts"
 
 export type { StorageProblem, StorageWarning }
 

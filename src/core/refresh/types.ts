@@ -135,6 +135,11 @@ export interface TokenPair {
   readonly by: MemberId
 }
 
+/** When the access token expires, in ms since 1970. */
+export function expiresAtMs(pair: TokenPair): number {
+  return pair.issuedAtMs + pair.lifetimeMs
+}
+
 /** The refresh lock and the signature of a `result`, without its pair. */
 export interface ResultSignature {
   readonly lock: LockNumber | null

@@ -7,8 +7,8 @@
 import { resolve } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 
-import { reasonOf } from "../../core/refresh/status/describe.ts"
-import type { Reason } from "../../core/refresh/status/texts.ts"
+import { reasonOf } from "../../core/status/describe.ts"
+import type { Reason } from "../../core/status/texts.ts"
 import type { AttemptEvent } from "../../core/ports/coordinator.ts"
 import { pickVariables } from "./child-environment.ts"
 

@@ -11,8 +11,8 @@ import { endpointsOf, findServer } from "../../core/oauth/servers/find.ts"
 import type { Endpoints, KnownServer } from "../../core/oauth/servers/known-server.ts"
 import { isSameIssuer } from "./issuer.ts"
 import { endpointsToMetadata, withKnownFacts } from "./known-endpoints.ts"
-import { describeStage } from "../../core/refresh/status/describe.ts"
-import { permanentFailureOf } from "../../core/refresh/status/fail-fast.ts"
+import { describeStage } from "../../core/status/describe.ts"
+import { permanentFailureOf } from "../../core/status/fail-fast.ts"
 import {
   type DocumentOptions,
   type FoundDocument,

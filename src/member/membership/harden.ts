@@ -8,7 +8,7 @@
 import { QuorateError, quote } from "../../core/base/errors.ts"
 import { levelOf, OLDEST_RELEASE_BY_LEVEL } from "../../core/refresh/state/levels.ts"
 import { findMemberById } from "../../core/refresh/state/members.ts"
-import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
+import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { LogLevels } from "../raft/levels.ts"
 import type { Peers } from "../raft/peers.ts"

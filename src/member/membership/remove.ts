@@ -11,7 +11,7 @@ import {
   findMemberById,
   isRemovalRisky,
 } from "../../core/refresh/state/members.ts"
-import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
+import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import type { ClusterState, LogEntry, MemberId } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { Proposals } from "../raft/proposals.ts"

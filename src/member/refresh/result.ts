@@ -24,14 +24,15 @@ import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resen
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import {
-  NO_LOCK,
   type AttemptKey,
+  expiresAtMs,
+  type MemberId,
+  NO_LOCK,
+  type RefreshLock,
   type Report,
   type ReportEntry,
   type ResultEntry,
   type TokenPair,
-  type RefreshLock,
-  type MemberId,
 } from "../../core/refresh/types.ts"
 import type { RecordedAnswer, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import { hasRefreshParameters, type Crypto, type Identity } from "../../core/ports/crypto.ts"
@@ -41,7 +42,6 @@ import { trimTokensToFit, unexpiredPreviousIdToken, nextFacts } from "../state/a
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
 import { type RefreshSecret, serializeRefreshSecret } from "../state/refresh-secret.ts"
 import { signResult } from "../state/signed-entries.ts"
-import { expiresAtMs } from "../../core/refresh/status/status.ts"
 import { mergeRefreshedTokens } from "./next-tokens.ts"
 import type { Targets } from "./targets.ts"
 import type { Reading, ServerClock } from "../time/server-clock.ts"

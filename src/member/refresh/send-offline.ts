@@ -152,7 +152,13 @@ export class OfflineSender {
     if (outcome.type === "granted") {
       if (isOtherAccount(pair, outcome.tokens))
         return ended({ type: "rejected", cause: "wrong_identity" })
-      const result = this.#options.resultBuilder.result(pair, timed, outcome.tokens, key, isRepeated)
+      const result = this.#options.resultBuilder.result(
+        pair,
+        timed,
+        outcome.tokens,
+        key,
+        isRepeated,
+      )
       return { end: null, result }
     }
     const { cause, type } = outcome

@@ -4,8 +4,7 @@
  */
 
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
-import { expiresAtMs } from "../../core/refresh/status/status.ts"
-import type { ClusterState, TokenPair } from "../../core/refresh/types.ts"
+import { type ClusterState, expiresAtMs, type TokenPair } from "../../core/refresh/types.ts"
 import type { AccessBox } from "./access-box.ts"
 
 interface OpenedState {

@@ -23,17 +23,17 @@ import {
 } from "../../core/refresh/state/levels.ts"
 import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
-import { expiresAtMs } from "../../core/refresh/status/status.ts"
-import type {
-  ApplyResult,
-  ClusterState,
-  Generation,
-  KeySet,
-  LogEntry,
-  MemberId,
-  MemberInfo,
-  ResultEntry,
-  TokenPair,
+import {
+  type ApplyResult,
+  type ClusterState,
+  expiresAtMs,
+  type Generation,
+  type KeySet,
+  type LogEntry,
+  type MemberId,
+  type MemberInfo,
+  type ResultEntry,
+  type TokenPair,
 } from "../../core/refresh/types.ts"
 import type {
   CurrentToken,

@@ -10,7 +10,7 @@ import type { RefreshParameterOptions } from "../../core/oauth/refresh-parameter
 import { scopeIncludingTargets } from "../../core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
-import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
+import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import { type LoginServer, resolveLoginServer } from "../../io/oauth/login/login.ts"
 import { newSigningKey } from "../../io/oauth/proofs.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"

@@ -5,7 +5,7 @@
 
 import { usageError } from "../../core/base/errors.ts"
 import { parseReplayPolicy } from "../../core/oauth/policy.ts"
-import { clientNotConfiguredError } from "../../core/refresh/status/permissions.ts"
+import { clientNotConfiguredError } from "../../core/status/permissions.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
 import type { ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"

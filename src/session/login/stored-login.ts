@@ -1,10 +1,6 @@
 /** Tells `ensureLogin` whether the user has to be prompted, without asking for a token. */
 
-import {
-  lacksVoters,
-  needsLoginFirst,
-  QUORUM_SEARCH_MS,
-} from "../../core/refresh/status/fail-fast.ts"
+import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/status/fail-fast.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { quorumNotFound, timedOut } from "../token-errors.ts"
 import { waitUntil } from "../wait-for-status.ts"

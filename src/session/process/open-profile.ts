@@ -11,7 +11,7 @@
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
-import { refreshesWithoutQuorum } from "../../core/refresh/status/fail-fast.ts"
+import { refreshesWithoutQuorum } from "../../core/status/fail-fast.ts"
 import { hasNetworkFor } from "../../io/machine/interfaces.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { openLog } from "../../io/machine/log.ts"

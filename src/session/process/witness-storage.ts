@@ -14,7 +14,7 @@ import {
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
-import { describeStorageProblem } from "../../core/refresh/status/storage-texts.ts"
+import { describeStorageProblem } from "../../core/status/storage-texts.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "../../io/wire/options/witness-url.ts"
 import {
   environmentKeys,

@@ -10,8 +10,8 @@ import {
   storeError,
   usageError,
 } from "../../core/base/errors.ts"
-import { permanentFailureOf } from "../../core/refresh/status/fail-fast.ts"
-import { throwIfForbiddenHere } from "../../core/refresh/status/permissions.ts"
+import { permanentFailureOf } from "../../core/status/fail-fast.ts"
+import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"

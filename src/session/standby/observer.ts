@@ -3,7 +3,7 @@
 import { omitUndefined } from "../../core/base/defined.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
-import { advise, allowsStandbyLogin } from "../../core/refresh/status/advice.ts"
+import { advise, allowsStandbyLogin } from "../../core/status/advice.ts"
 import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
 import { assessStandbyRisk, type StandbyAssessment } from "../../core/standby/second-login.ts"
 import { decideLoginSwitch, type Decision, type StandbyFacts } from "../../core/standby/switch.ts"

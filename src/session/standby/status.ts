@@ -2,8 +2,8 @@
 
 import { omitUndefined } from "../../core/base/defined.ts"
 import type { OwnCause } from "../../core/refresh/causes.ts"
-import { reasonOf } from "../../core/refresh/status/describe.ts"
-import type { Reason } from "../../core/refresh/status/texts.ts"
+import { reasonOf } from "../../core/status/describe.ts"
+import type { Reason } from "../../core/status/texts.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
 import type { Decision } from "../../core/standby/switch.ts"

@@ -9,8 +9,8 @@ import {
   type ApplyContext,
   initialClusterState,
 } from "../../../src/core/refresh/state/apply.ts"
-import type { StageStatus } from "../../../src/core/refresh/status/describe.ts"
-import type { Stage } from "../../../src/core/refresh/status/status.ts"
+import type { StageStatus } from "../../../src/core/status/describe.ts"
+import type { Stage } from "../../../src/core/status/status.ts"
 import type {
   Capability,
   ClusterState,

@@ -11,7 +11,7 @@ import { getCACertificates, setDefaultCACertificates } from "node:tls"
 
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 
-import { reasonOf } from "../../../src/core/refresh/status/describe.ts"
+import { reasonOf } from "../../../src/core/status/describe.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { proxyOf as ask } from "../../../src/io/http/proxy.ts"
 import { tunnelThrough } from "../../../src/io/http/tunnel.ts"

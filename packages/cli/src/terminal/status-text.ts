@@ -1,7 +1,7 @@
 /**
  * Lays out a status and a list of devices for a terminal. Generations and IDs are left out,
  * because `--json` has them. The sentences for stages, causes, and what happens when this device
- * closes come from `core/refresh/status`. The caller passes in the time and the colours.
+ * closes come from `core/status`. The caller passes in the time and the colours.
  */
 
 import { sanitizeLine } from "#base/errors"

@@ -12,7 +12,7 @@ import { checkText } from "../../src/doctor/check.ts"
 import { membersCheck } from "../../src/doctor/login.ts"
 import { Output } from "../../src/terminal/output.ts"
 import { statusLine, statusText } from "../../src/terminal/status-text.ts"
-import { describeStage } from "../../../../src/core/refresh/status/describe.ts"
+import { describeStage } from "../../../../src/core/status/describe.ts"
 import { SETTLED } from "../samples.ts"
 
 const CLIPBOARD = "desk\u001B]52;c;Y3VybA==\u0007\u009B2J\r\n14:03:22 Ready"

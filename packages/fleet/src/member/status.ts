@@ -1,5 +1,5 @@
 /**
- * Builds the status of a fleet's login. The stage comes from `core/refresh/status/status.ts`, as
+ * Builds the status of a fleet's login. The stage comes from `core/status/status.ts`, as
  * everywhere.
  */
 

@@ -4,8 +4,7 @@
  * due together. Then the login whose access token expires first goes first.
  */
 
-import { expiresAtMs } from "#internal/core/refresh/status/status"
-import type { TokenKey, TokenPair } from "#internal/core/refresh/types"
+import { expiresAtMs, type TokenKey, type TokenPair } from "#internal/core/refresh/types"
 import type { RefreshWorker } from "#internal/core/ports/refresh-worker"
 
 export interface WorkerSlot {

@@ -3,7 +3,7 @@
  * While the gateway is unreachable, the last token is used until it expires.
  */
 
-import { needsLoginFirst } from "#internal/core/refresh/status/fail-fast"
+import { needsLoginFirst } from "#internal/core/status/fail-fast"
 import { Announcer } from "#base/announcer"
 import { QuorateError } from "#base/errors"
 import type { ProviderSettings } from "#oauth/types"

@@ -1,7 +1,7 @@
 /**
  * Decides what an HTTP status of the token endpoint means if the body doesn't contain an error
  * code. This is the only place that interprets these status codes. The meaning decides what happens
- * to the refresh token (`outcome.ts`), what the user sees (`core/refresh/status/`), and whether a
+ * to the refresh token (`outcome.ts`), what the user sees (`core/status/`), and whether a
  * login can be repeated.
  */
 

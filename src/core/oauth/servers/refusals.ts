@@ -28,7 +28,7 @@ export type RefusalKind =
   | "server"
   | "unclear"
 
-/** The names of the texts for users in `core/refresh/status/texts.ts`. */
+/** The names of the texts for users in `core/status/texts.ts`. */
 type RefusalText =
   | "busy"
   | "client_refused"

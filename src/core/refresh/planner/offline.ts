@@ -8,8 +8,13 @@
 import type { Random } from "../../base/random.ts"
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
 import { issueDateErrorMs } from "../issue-date.ts"
-import { expiresAtMs } from "../status/status.ts"
-import type { ClockReadings, Lineage, Report, TokenPair } from "../types.ts"
+import {
+  type ClockReadings,
+  expiresAtMs,
+  type Lineage,
+  type Report,
+  type TokenPair,
+} from "../types.ts"
 import { type Fallback, refreshesLocally } from "./may-send.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"

@@ -12,8 +12,7 @@ import type { CauseCode, RefusalReason } from "../../oauth/types.ts"
 import { withRetryAfter } from "../asked-pause.ts"
 import { encodeRefusalCause, type Refusals, decodeRefusalCause } from "../refusal-cause.ts"
 import { earliestRefreshTimes } from "../state/refresh-limit.ts"
-import { expiresAtMs } from "../status/status.ts"
-import type { ClusterState } from "../types.ts"
+import { type ClusterState, expiresAtMs } from "../types.ts"
 
 const MINUTE_MS = 60_000
 export const HOUR_MS = 3_600_000

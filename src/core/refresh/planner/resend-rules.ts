@@ -15,8 +15,14 @@ import {
 } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { retryAfterMsFromCause } from "../asked-pause.ts"
-import { expiresAtMs } from "../status/status.ts"
-import type { ClusterState, InDoubtRefresh, MemberId, TokenPair, RefreshLock } from "../types.ts"
+import {
+  type ClusterState,
+  expiresAtMs,
+  type InDoubtRefresh,
+  type MemberId,
+  type RefreshLock,
+  type TokenPair,
+} from "../types.ts"
 
 /**
  * What the lock holder of an in-doubt refresh does with the policy `strict`, just before the login

@@ -90,6 +90,15 @@ export function withRefreshTokenSender(
   return spenders.includes(id) ? spenders : [...spenders, id]
 }
 
+/**
+ * Members that may have used the current refresh token. If such a device can't be reached,
+ * switching it on may bring the new token.
+ */
+export function possibleTokenSenders(state: ClusterState): readonly MemberId[] {
+  if (state.refused !== null) return state.refused.suspects
+  return state.lock === null ? [] : [state.lock.holder]
+}
+
 export function applyAdmit(
   state: ClusterState,
   entry: EntryOf<"admit">,

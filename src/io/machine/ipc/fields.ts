@@ -17,7 +17,7 @@ import type {
   SigningKey,
   TokenResponse,
 } from "../../../core/oauth/types.ts"
-import type { TakeOverPreview } from "../../../core/refresh/status/takeover-risk.ts"
+import type { TakeOverPreview } from "../../../core/status/takeover-risk.ts"
 import type {
   DeletedLogin,
   LoginTokens,

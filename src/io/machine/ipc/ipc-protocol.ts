@@ -16,7 +16,7 @@ import {
 } from "../../../core/base/errors.ts"
 import type { TokenTarget } from "../../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../../core/oauth/types.ts"
-import type { TakeOverPreview } from "../../../core/refresh/status/takeover-risk.ts"
+import type { TakeOverPreview } from "../../../core/status/takeover-risk.ts"
 import type {
   CommandReturnValue,
   CommandArgument,

@@ -14,8 +14,7 @@ import {
   type RefusalView,
 } from "../../../../src/core/refresh/planner/refusals.ts"
 import { decodeRefusalCause, causeForDisplay } from "../../../../src/core/refresh/refusal-cause.ts"
-import { expiresAtMs } from "../../../../src/core/refresh/status/status.ts"
-import type { ClusterState } from "../../../../src/core/refresh/types.ts"
+import { type ClusterState, expiresAtMs } from "../../../../src/core/refresh/types.ts"
 import { LOGIN, state } from "../fixtures.ts"
 
 const CAFE = "cafe1"

@@ -12,8 +12,11 @@ import {
 } from "../../../../src/core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import { apply } from "../../../../src/core/refresh/state/apply.ts"
-import { expiresAtMs } from "../../../../src/core/refresh/status/status.ts"
-import type { InDoubtRefresh, LogEntry } from "../../../../src/core/refresh/types.ts"
+import {
+  expiresAtMs,
+  type InDoubtRefresh,
+  type LogEntry,
+} from "../../../../src/core/refresh/types.ts"
 import {
   DOUBT,
   lockInDoubt,

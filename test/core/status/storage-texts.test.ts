@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { describeStorageProblem } from "../../../../src/core/refresh/status/storage-texts.ts"
+import { describeStorageProblem } from "../../../src/core/status/storage-texts.ts"
 
 test.each(["over_quota", "constructor", "unknown"])(
   "the unknown problem %s calls for an update",

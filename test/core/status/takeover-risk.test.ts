@@ -1,8 +1,17 @@
 import { describe, expect, test } from "vitest"
 
-import { initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
-import { previewTakeOver } from "../../../../src/core/refresh/status/takeover-risk.ts"
-import { DOUBT, LOGIN, MEMBERS, provider, REJECTED, report, state, lock } from "../fixtures.ts"
+import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
+import { previewTakeOver } from "../../../src/core/status/takeover-risk.ts"
+import {
+  DOUBT,
+  LOGIN,
+  MEMBERS,
+  provider,
+  REJECTED,
+  report,
+  state,
+  lock,
+} from "../refresh/fixtures.ts"
 
 const STRICT = provider({ type: "strict" })
 

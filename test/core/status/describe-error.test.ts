@@ -5,9 +5,9 @@ import {
   type ErrorKind,
   PendingRefreshError,
   QuorateError,
-} from "../../../../src/core/base/errors.ts"
-import { describeError } from "../../../../src/core/refresh/status/describe-error.ts"
-import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
+} from "../../../src/core/base/errors.ts"
+import { describeError } from "../../../src/core/status/describe-error.ts"
+import { stageTexts } from "../../../src/core/status/texts.ts"
 
 const HAN = /\p{Script=Han}/u
 

@@ -6,7 +6,7 @@ import {
   needsLoginFirst,
   permanentFailureOf,
   refreshesWithoutQuorum,
-} from "../../../../src/core/refresh/status/fail-fast.ts"
+} from "../../../src/core/status/fail-fast.ts"
 
 const NOW = 1_000_000
 const UNTIL = NOW + 30_000

@@ -5,7 +5,7 @@
  * This file is pure and uses no packages, so IPC clients and user interfaces can load it.
  */
 
-import { sanitizeLine } from "../../base/errors.ts"
+import { sanitizeLine } from "../base/errors.ts"
 import type { Advice, Precaution, StageStatus } from "./advice-types.ts"
 import { advise, advisePage, advisesStandbyLogin } from "./advice.ts"
 import { describeStorageProblem } from "./storage-texts.ts"

@@ -6,12 +6,12 @@
  * 2. No step is known to lose the login. One that may lose it comes last, and states its condition.
  */
 
-import type { StatusMeaning } from "../../oauth/answers/http-status.ts"
-import { textOfKind } from "../../oauth/servers/refusals.ts"
-import type { RefusalReason } from "../../oauth/types.ts"
-import { parseCause } from "../causes.ts"
-import { isStorageWitness } from "../state/member-id.ts"
-import type { Capability } from "../types.ts"
+import type { StatusMeaning } from "../oauth/answers/http-status.ts"
+import { textOfKind } from "../oauth/servers/refusals.ts"
+import type { RefusalReason } from "../oauth/types.ts"
+import { parseCause } from "../refresh/causes.ts"
+import { isStorageWitness } from "../refresh/state/member-id.ts"
+import type { Capability } from "../refresh/types.ts"
 import type {
   Advice,
   AdviceMember,

@@ -2,16 +2,16 @@
 
 import { describe, expect, test } from "vitest"
 
-import { STORAGE_WITNESS_KEY } from "../../../../src/core/refresh/state/member-id.ts"
+import { STORAGE_WITNESS_KEY } from "../../../src/core/refresh/state/member-id.ts"
 import type {
   AdviceStatus,
   Circumstances,
   Precaution,
   Step,
-} from "../../../../src/core/refresh/status/advice-types.ts"
-import { advise } from "../../../../src/core/refresh/status/advice.ts"
-import { describePageStage, describeStage } from "../../../../src/core/refresh/status/describe.ts"
-import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
+} from "../../../src/core/status/advice-types.ts"
+import { advise } from "../../../src/core/status/advice.ts"
+import { describePageStage, describeStage } from "../../../src/core/status/describe.ts"
+import { stageTexts } from "../../../src/core/status/texts.ts"
 
 type Changes = Partial<AdviceStatus> & Circumstances
 

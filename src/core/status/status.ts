@@ -7,14 +7,20 @@
  * user without a valid token learns within seconds that something is wrong, and what.
  */
 
-import { meaningOfCause } from "../../oauth/answers/http-status.ts"
-import { kindOfCode } from "../../oauth/servers/refusals.ts"
-import type { CauseCode } from "../../oauth/types.ts"
-import type { CheckedCause, OwnCause } from "../causes.ts"
-import { causeForDisplay } from "../refusal-cause.ts"
-import { awaitsLogin } from "../state/recover.ts"
+import { meaningOfCause } from "../oauth/answers/http-status.ts"
+import { kindOfCode } from "../oauth/servers/refusals.ts"
+import type { CauseCode } from "../oauth/types.ts"
+import type { CheckedCause, OwnCause } from "../refresh/causes.ts"
+import { causeForDisplay } from "../refresh/refusal-cause.ts"
+import { awaitsLogin } from "../refresh/state/recover.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
-import type { ClusterState, InDoubtRefresh, MemberId, TokenPair } from "../types.ts"
+import {
+  type ClusterState,
+  expiresAtMs,
+  type InDoubtRefresh,
+  type MemberId,
+  type TokenPair,
+} from "../refresh/types.ts"
 
 /** The stages, in order of increasing severity. The first three need not be shown to the user. */
 export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogin"
@@ -107,11 +113,6 @@ const SILENT_MS = 15_000
  */
 const STUCK_AFTER_MS = 600_000
 
-/** When the access token expires, in ms since 1970. */
-export function expiresAtMs(pair: TokenPair): number {
-  return pair.issuedAtMs + pair.lifetimeMs
-}
-
 /**
  * When the login expires according to the server, on the same clock as `expiresAtMs`. Absent if the
  * server did not say, or if the login is over.
@@ -132,15 +133,6 @@ export function loginExpiresSoon(
   wallMs: number,
 ): boolean {
   return loginEndsAt - wallMs < SOON_MS
-}
-
-/**
- * Members that may have used the current refresh token. If such a device can't be reached,
- * switching it on may bring the new token.
- */
-export function possibleTokenSenders(state: ClusterState): readonly MemberId[] {
-  if (state.refused !== null) return state.refused.suspects
-  return state.lock === null ? [] : [state.lock.holder]
 }
 
 export function deriveStage(given: StageView): DerivedStage {

@@ -3,7 +3,7 @@
  * has to change something first, or because the next attempt begins too late for this caller.
  */
 
-import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
+import type { CauseCode, ReplayPolicy } from "../oauth/types.ts"
 import { reasonOf } from "./advice.ts"
 import type { StageCause } from "./status.ts"
 import type { Reason } from "./texts.ts"

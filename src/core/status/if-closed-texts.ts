@@ -4,7 +4,7 @@
  * describes it.
  */
 
-import type { Capability, MemberId } from "../types.ts"
+import type { Capability, MemberId } from "../refresh/types.ts"
 import type { OutlookCause } from "./if-closed.ts"
 import type { Language } from "./texts.ts"
 

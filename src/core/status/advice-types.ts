@@ -1,6 +1,6 @@
 /** What `advise` reads and returns. */
 
-import type { Capability, MemberId } from "../types.ts"
+import type { Capability, MemberId } from "../refresh/types.ts"
 import type { Stage } from "./status.ts"
 import type { Reason } from "./texts.ts"
 

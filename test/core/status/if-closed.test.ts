@@ -3,15 +3,24 @@
 
 import { expect, test } from "vitest"
 
-import type { MemberPresence } from "../../../../src/core/refresh/planner/voters.ts"
+import type { MemberPresence } from "../../../src/core/refresh/planner/voters.ts"
 import {
   quorumCriticalMembers,
   type Outlook,
   predictOutlookIfClosed,
   type OutlookView,
-} from "../../../../src/core/refresh/status/if-closed.ts"
-import type { ClusterState } from "../../../../src/core/refresh/types.ts"
-import { DOUBT, LOGIN, member, provider, REJECTED, report, state, lock } from "../fixtures.ts"
+} from "../../../src/core/status/if-closed.ts"
+import type { ClusterState } from "../../../src/core/refresh/types.ts"
+import {
+  DOUBT,
+  LOGIN,
+  member,
+  provider,
+  REJECTED,
+  report,
+  state,
+  lock,
+} from "../refresh/fixtures.ts"
 
 /**
  * Reads how a device is described in the tables below: `b` is connected, `b-` is away, `b?` is a

@@ -1,12 +1,8 @@
 import { describe, expect, test } from "vitest"
 
-import {
-  describeStage,
-  reasonOf,
-  type StageStatus,
-} from "../../../../src/core/refresh/status/describe.ts"
-import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
-import { STAGES, laptopStatus } from "../fixtures.ts"
+import { describeStage, reasonOf, type StageStatus } from "../../../src/core/status/describe.ts"
+import { stageTexts } from "../../../src/core/status/texts.ts"
+import { STAGES, laptopStatus } from "../refresh/fixtures.ts"
 
 test("an application's texts from an earlier release are completed with later ones in English", () => {
   const { restart_needed: _, ...details } = stageTexts("zh-Hans").details

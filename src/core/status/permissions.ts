@@ -2,7 +2,7 @@
  * Restricts login, logout, invite, remove and harden to the devices that may refresh.
  */
 
-import { loginError, type QuorateError, refusedError } from "../../base/errors.ts"
+import { loginError, type QuorateError, refusedError } from "../base/errors.ts"
 import { type Device, devicesThatCanLogIn } from "./advice.ts"
 
 const REFUSALS = {

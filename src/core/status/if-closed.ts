@@ -6,18 +6,18 @@
  * rules of `planner/voters.ts`. So the user is told exactly what will happen.
  */
 
-import { majority } from "../../raft/quorum.ts"
-import type { Config } from "../../raft/types.ts"
+import { majority } from "../raft/quorum.ts"
+import type { Config } from "../raft/types.ts"
 import {
   type MemberPresence,
   othersOnSameMachine,
   nextConfig,
   type VotersView,
-} from "../planner/voters.ts"
-import { isStorageWitness } from "../state/member-id.ts"
-import { isFullMember } from "../state/members.ts"
-import { allowsTakeover } from "../../oauth/policy.ts"
-import type { ClusterState, MemberId } from "../types.ts"
+} from "../refresh/planner/voters.ts"
+import { isStorageWitness } from "../refresh/state/member-id.ts"
+import { isFullMember } from "../refresh/state/members.ts"
+import { allowsTakeover } from "../oauth/policy.ts"
+import type { ClusterState, MemberId } from "../refresh/types.ts"
 
 /** Why no device would carry on with the refreshes. */
 export type OutlookCause =

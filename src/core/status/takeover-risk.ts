@@ -3,9 +3,9 @@
  * revoked. The user decides whether to take this risk.
  */
 
-import { allowsTakeover } from "../../oauth/policy.ts"
-import { isFullMember } from "../state/members.ts"
-import type { ClusterState, MemberId } from "../types.ts"
+import { allowsTakeover } from "../oauth/policy.ts"
+import { isFullMember } from "../refresh/state/members.ts"
+import type { ClusterState, MemberId } from "../refresh/types.ts"
 
 export type TakeOverPreview =
   /** There is no login left to keep alive. */

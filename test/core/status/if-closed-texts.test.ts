@@ -4,7 +4,7 @@ import {
   describeLogin,
   describeOutlook,
   type OutlookStatus,
-} from "../../../../src/core/refresh/status/if-closed-texts.ts"
+} from "../../../src/core/status/if-closed-texts.ts"
 
 const ENGLISH = { language: "en", self: "this laptop", time: (ms: number) => `${ms} ms` } as const
 const CHINESE = { ...ENGLISH, language: "zh-Hans", self: "此电脑" } as const

@@ -10,7 +10,7 @@ import {
   type ErrorCode,
   isQuorateError,
   type QuorateError,
-} from "../../base/errors.ts"
+} from "../base/errors.ts"
 import { describePageStage, causeInSentence, reasonOf, type StageDescription } from "./describe.ts"
 import { type OwnTexts, type Reason, pageTexts } from "./texts.ts"
 

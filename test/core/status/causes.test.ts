@@ -8,12 +8,12 @@ import { join } from "node:path"
 
 import { describe, expect, test } from "vitest"
 
-import { codesOf, REFUSAL_KINDS } from "../../../../src/core/oauth/servers/refusals.ts"
-import { describeStage, reasonOf } from "../../../../src/core/refresh/status/describe.ts"
-import { stageTexts } from "../../../../src/core/refresh/status/texts.ts"
-import { STAGES, laptopStatus } from "../fixtures.ts"
+import { codesOf, REFUSAL_KINDS } from "../../../src/core/oauth/servers/refusals.ts"
+import { describeStage, reasonOf } from "../../../src/core/status/describe.ts"
+import { stageTexts } from "../../../src/core/status/texts.ts"
+import { STAGES, laptopStatus } from "../refresh/fixtures.ts"
 
-const SRC = join(import.meta.dirname, "../../../../src")
+const SRC = join(import.meta.dirname, "../../../src")
 const read = (path: string): string => readFileSync(join(SRC, path), "utf8")
 const HAN = /\p{Script=Han}/u
 
@@ -34,6 +34,7 @@ function spokenCauses(patterns: readonly RegExp[] = MADE): readonly string[] {
   const folders = [
     "member",
     "core/refresh",
+    "core/status",
     "core/oauth",
     "session",
     "../packages/fleet/src/member",

@@ -1,14 +1,10 @@
 import fc from "fast-check"
 import { describe, expect, test } from "vitest"
 
-import { initialClusterState } from "../../../../src/core/refresh/state/apply.ts"
-import {
-  deriveStage,
-  expiresAtMs,
-  type StageView,
-  possibleTokenSenders,
-} from "../../../../src/core/refresh/status/status.ts"
-import type { ClusterState } from "../../../../src/core/refresh/types.ts"
+import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
+import { possibleTokenSenders } from "../../../src/core/refresh/state/members.ts"
+import { deriveStage, type StageView } from "../../../src/core/status/status.ts"
+import { type ClusterState, expiresAtMs } from "../../../src/core/refresh/types.ts"
 import {
   DOUBT,
   LOGIN,
@@ -21,7 +17,7 @@ import {
   state,
   lock,
   UNSPENT,
-} from "../fixtures.ts"
+} from "../refresh/fixtures.ts"
 
 const ENDS = expiresAtMs(pair(1))
 

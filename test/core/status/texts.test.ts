@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest"
 
-import { stageTexts, type StageTexts } from "../../../../src/core/refresh/status/texts.ts"
+import { stageTexts, type StageTexts } from "../../../src/core/status/texts.ts"
 
 const ENGLISH = stageTexts("en")
 const CHINESE = stageTexts("zh-Hans")
