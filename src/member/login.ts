@@ -337,8 +337,9 @@ export class LoginCommands {
   }
 
   /**
-   * Called when this member has caught up with a recovered cluster, and handed in its pair. That log
-   * may be older than the logouts here, and uses their epochs again for logins that follow them.
+   * Called when this member has caught up with a recovered cluster, and handed in its pair. That
+   * log may be older than the logouts here, and uses their epochs again for logins that follow
+   * them.
    *
    * @throws QuorateError kind `store`.
    */
