@@ -132,6 +132,24 @@ test("a logout on a device that is logged out already withholds a login that it 
   expect(cluster.heads()).toEqual(["3.1", "-"])
 })
 
+test("a device that has the others' admissions only on its disk withholds a login that it has missed", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  await cluster.runFor(60_000)
+  for (const _ of [1, 2]) await cluster.admit(0)
+  const voters = (): number =>
+    cluster.status(1).members.filter((one) => one.role === "voter").length
+  await cluster.until("all three vote", () => voters() === 3)
+  cluster.member(0).crash()
+  await cluster.login(1)
+  cluster.world.network.partition([])
+  cluster.member(0).start()
+
+  await cluster.finish(cluster.at(0).logout())
+  await meet(cluster)
+
+  expect(cluster.heads()).toEqual(["-", "2.1", "2.1"])
+})
+
 test("a device that logged out with a quorum gets the next login, although it was off meanwhile", async () => {
   const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
   await cluster.finish(cluster.at(1).logout())
