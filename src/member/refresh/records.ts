@@ -121,7 +121,8 @@ function hasReplaced(answer: RecordedAnswer, { auditLog, pair, provider }: Clust
   if (policy?.type !== "grace" || policy.answers !== "new" || pair === null) return false
   if (answer.key.lock !== NO_LOCK || !isBesides(answer.key, pair)) return false
   const rows = auditRows([...auditLog.older, ...auditLog.lines])
-  const signedAtMs = rows.findLast(({ what }) => what === "result")?.atMs ?? Infinity
+  const row = rows.findLast(({ what }) => what === "result" || what === "inherit")
+  const signedAtMs = row?.atMs ?? Infinity
   return grantedAtMs(answer.exchange) > signedAtMs + DATE_ERROR_MS
 }
 

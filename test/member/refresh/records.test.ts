@@ -30,3 +30,31 @@ test("a pair that has replaced the log's is kept although a later attempt has fa
   expect(server.counts.revoked).toBe(0)
   expect(new Set(tokens)).toEqual(new Set([server.currentOf(1)]))
 })
+
+test("an older response doesn't replace a pair that was carried over a recovery", async () => {
+  const policy = { type: "grace", windowSeconds: 30, answers: "new" } as const
+  const cluster = await Cluster.loggedIn({ members: 5, policy, fallback: "eager", real: false })
+  const { network, server } = cluster.world
+  const ids = cluster.members.map(({ id }) => id)
+  cluster.demand(1, true)
+  await cluster.runFor(60_000)
+  cluster.member(4).crash()
+  network.partition([ids.slice(0, 1), ids.slice(1)])
+  for (const at of [0, 1]) {
+    cluster.demand(at, true)
+    await cluster.runFor(10_000)
+  }
+  expect(server.counts).toMatchObject({ refreshes: 3, sentTwice: 1 })
+  for (const member of cluster.members) member.crash()
+  network.heal()
+  cluster.member(4).start()
+  await cluster.finish(cluster.at(4).recover(false))
+
+  for (const at of [1, 0]) {
+    cluster.member(at).start()
+    await cluster.runFor(60_000)
+  }
+
+  const tokens = cluster.running.map((one) => refreshTokenOf(one.token()?.accessToken ?? ""))
+  expect(new Set(tokens)).toEqual(new Set([server.currentOf(1)]))
+})
