@@ -318,6 +318,52 @@ describe("a recovery from an older log uses epochs again", () => {
     expect(cluster.heads()).toEqual(["3.1", "3.1"])
   })
 
+  /** m1 has recovered a log without a login. m0 is back, and knows that m2's login has ended. */
+  async function recoverLoggedOut(): Promise<Cluster> {
+    const cluster = await withoutVoter()
+    cluster.member(0).start()
+    await cluster.runFor(5_000)
+    await cluster.finish(cluster.at(0).logout())
+    await cluster.runFor(5_000)
+    cluster.member(1).crash()
+    await cluster.login(0)
+    await cluster.runFor(5_000)
+    cluster.member(2).crash()
+    await cluster.finish(cluster.at(0).logout())
+    await cluster.runFor(5_000)
+    for (const member of cluster.members) member.crash()
+    cluster.member(1).start()
+    await cluster.finish(cluster.at(1).recover(false))
+    cluster.member(0).start()
+    await cluster.runFor(60_000)
+    return cluster
+  }
+
+  test("and a logout ends a login that another device brings back later", async () => {
+    const cluster = await recoverLoggedOut()
+
+    cluster.member(2).start()
+    await cluster.runFor(60_000)
+
+    expect(cluster.heads()).toEqual(["-", "-", "-"])
+    await cluster.login(1)
+    await cluster.runFor(5_000)
+    expect(cluster.heads()).toEqual(["5.1", "5.1", "5.1"])
+  })
+
+  test("and a device that waits for such a login doesn't end a new one", async () => {
+    const cluster = await recoverLoggedOut()
+    cluster.member(0).crash()
+    await cluster.login(1)
+
+    cluster.member(0).start()
+    await cluster.runFor(60_000)
+    cluster.demand(0, true)
+    await cluster.runFor(10_000)
+
+    expect(cluster.heads()).toEqual(["3.2", "3.2"])
+  })
+
   test.each([
     { isReplaced: false, epoch: 3 },
     { isReplaced: true, epoch: 2 },

@@ -117,6 +117,8 @@ export class CarryOver {
       const entry = this.#entryOf(oldCluster)
       if (entry !== null) await proposals.submit(entry)
       this.#options.carriedOver()
+      // Another member may still bring back the login that the old log has ended.
+      if (entry === null && this.#lacksLogout(oldCluster)) return
       this.#options.storage.writeBlob("estate", NOTHING)
       this.#oldCluster = null
     } catch {
@@ -126,14 +128,27 @@ export class CarryOver {
     }
   }
 
+  /**
+   * True if the old log ends with a logout that the new one lacks, and nobody has logged in or out
+   * since the recovery.
+   */
+  #lacksLogout({ state: old }: StateMachine): boolean {
+    const { self, stateMachine } = this.#options
+    const { epoch, resumedFrom } = stateMachine.state
+    if (!isFullMember(stateMachine.state, self)) return false
+    return old.pair === null && old.epoch > epoch && (resumedFrom?.epoch ?? epoch) === epoch
+  }
+
   /** Returns null if the new log lacks nothing, or if this member can't open the pair. */
   #entryOf(oldCluster: StateMachine): LogEntry | null {
     const { stateMachine, self, server } = this.#options
     if (!isFullMember(stateMachine.state, self)) return null
     const { epoch, pair: currentPair } = stateMachine.state
-    const { pair, lock, epoch: oldEpoch } = oldCluster.state
+    const { pair, lock } = oldCluster.state
     if (pair === null)
-      return oldEpoch > epoch && currentPair !== null ? { type: "logout", epoch } : null
+      return this.#lacksLogout(oldCluster) && currentPair !== null
+        ? { type: "logout", epoch }
+        : null
     const holder = lock === null ? null : this.#currentIdOf(lock.holder)
     const mayBeSpent = holder !== null && pair.lineage === currentPair?.lineage
     if (oldCluster.token === null || !(mayBeSpent || isOlder(versionOf(stateMachine.state), pair)))
