@@ -212,3 +212,36 @@ test("a device that may not refresh gets a token for each API through a device t
 
   expect(cluster.world.server.counts).toMatchObject({ posts: 1, sentTwice: 0 })
 })
+
+test("a lost request isn't resent after a takeover has sent the token for another API", async () => {
+  const sent: (string | null | undefined)[] = []
+  const leaves = ({ api }: Sending): void => void sent.push(api)
+  const cluster = await loggedIn({
+    lastResort: "resend",
+    lifetimeSeconds: 300,
+    watch: { ...IGNORE_ALL, leaves },
+  })
+  const { network } = cluster.world
+  await cluster.runFor(5_000)
+  cluster.world.setRoute({ requestLost: 1 })
+  ask(cluster, 1, NOTES)
+  await cluster.until("it has left", () => sent.length === 1)
+  const member = cluster.member(1)
+  member.crashRefreshWorker()
+  await cluster.runFor(5_000)
+  network.partition(cluster.members.map(({ id }) => [id]))
+  member.crash()
+  member.start()
+  await cluster.runFor(10_000)
+  await cluster.finish(cluster.at(1).takeOver(false))
+  await cluster.until("the takeover has left", () => sent.length === 2)
+  member.crashRefreshWorker()
+  network.heal()
+
+  for (let minutes = 0; minutes < 10; minutes += 1) {
+    ask(cluster, 1, NOTES)
+    await cluster.runFor(MINUTE_MS)
+  }
+
+  expect(sent).toEqual([NOTES.resource, null])
+})

@@ -5,6 +5,7 @@
  */
 
 import { invariant } from "../../core/base/assert.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { CauseCode, Outcome } from "../../core/oauth/types.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type {
@@ -85,6 +86,8 @@ export interface Attempt<Result> extends SendConditions {
   readonly pair: TokenPair
   /** The refresh lock. Null for a local fallback. */
   readonly lock: RefreshLock | null
+  /** Null for the login's first target, which every request without the lock is for. */
+  readonly target: TokenTarget | null
   readonly endpoint: TokenEndpoint
   prepare(): Promise<RefreshRequest>
   /** Called in the same tick as the last decision. */
@@ -221,14 +224,17 @@ function isCurrent(
 
 function journalState(
   { worker, oldDisk, stateMachine }: SendGate,
-  { pair, lock }: Attempt<unknown>,
+  { pair, lock, target }: Attempt<unknown>,
   { granted, rejected, sends, unknownOutcomes }: SendHistory,
 ): JournalState {
   // A restored journal lacks requests that the log counts, or has the two placeholder attempts that
   // `OldDisk.mark` adds.
   const logged = lock?.doubt?.sends ?? 0
   const lacksRequests = logged > UNKNOWN_SENDS && encodeSendCount(sends ?? 0) < logged
-  const hasPlaceholders = lock?.doubt != null && worker.latest(attemptKey(pair, NO_LOCK, 1)) > 1
+  const withoutLock = lock?.doubt == null ? 0 : worker.latest(attemptKey(pair, NO_LOCK, 1))
+  const hasPlaceholders = withoutLock > 1
+  // A resend can't be the same as two requests that were for different APIs.
+  const mixesApis = withoutLock > 0 && target !== null
   // If a lock was replaced or its holder removed, the log no longer says which API it was for.
   const { pair: loggedPair, spenders } = stateMachine.state
   const lacksApi = pair === loggedPair && spenders.length > 0 && stateMachine.dependsOnApi()
@@ -236,7 +242,7 @@ function journalState(
     isBusy: sends === null,
     response: granted?.outcome.type ?? rejected?.outcome.type ?? null,
     unknownOutcomes,
-    isIncomplete: lacksRequests || hasPlaceholders || lacksApi || oldDisk.holds(pair),
+    isIncomplete: lacksRequests || hasPlaceholders || mixesApis || lacksApi || oldDisk.holds(pair),
   }
 }
 

@@ -58,6 +58,7 @@ export class OfflineSender {
       endpoint,
       pair,
       lock: null,
+      target: null,
       prepare: () => {
         const { refreshToken, refreshParameters } = this.#options.stateMachine.refreshSecret(pair)
         return endpoint.prepare(refreshToken, refreshParameters)

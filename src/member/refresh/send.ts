@@ -231,6 +231,7 @@ export class RefreshSender {
       endpoint,
       pair,
       lock,
+      target,
       prepare: () => {
         const prepared = this.#preparedFor(pair, target)
         this.#prepared = null
