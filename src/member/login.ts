@@ -6,7 +6,7 @@
 import { QuorateError, deviceRemovedError, tryOrNull } from "../core/base/errors.ts"
 import { fitsInLogEntry } from "../core/oauth/answers/tokens.ts"
 import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts"
-import { isFullMember, wasRemoved } from "../core/refresh/state/members.ts"
+import { findMemberById, wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
 import { previewTakeOver, type TakeOverPreview } from "../core/status/takeover-risk.ts"
 import type { ClusterState, Epoch, Lineage, MemberId, TokenPair } from "../core/refresh/types.ts"
@@ -289,15 +289,22 @@ export class LoginCommands {
   /**
    * Withholds every login that was committed before now, including those that this member hasn't
    * heard of. {@link LoginCommands.progress} finds out which these are.
+   *
+   * @throws QuorateError kind `store`. They are then withheld until the process exits.
    */
   withholdEarlierLogins(): void {
-    this.#withholdUpTo(Infinity)
+    this.#withheldEpoch = Infinity
+    this.#saveWithheld()
   }
 
   #withholdUpTo(epoch: Epoch): void {
     this.#withheldEpoch = epoch
     // If the disk is full, this holds until the process exits.
-    tryOrNull(() => this.#options.storage.writeBlob("withheld", Buffer.from(String(epoch), "utf8")))
+    tryOrNull(() => this.#saveWithheld())
+  }
+
+  #saveWithheld(): void {
+    this.#options.storage.writeBlob("withheld", Buffer.from(String(this.#withheldEpoch), "utf8"))
   }
 
   /**
@@ -364,8 +371,10 @@ export class LoginCommands {
    */
   progress(quorum: boolean): void {
     if (!quorum || this.#isProposingLogout || !this.#isLogoutPending()) return
-    // This member may have become a witness meanwhile, and witnesses may not log out.
-    if (!isFullMember(this.#stateMachine.state, this.#options.self)) return
+    const member = findMemberById(this.#stateMachine.state, this.#options.self)
+    // The log ignores the logout of a member that may not refresh, so its entry only serves to
+    // order the logout. That member may not have known its rights when its user logged out.
+    if (member === undefined || (member.capability !== "full" && this.isLogoutOrdered)) return
     this.#isProposingLogout = true
     void this.#proposeLogout()
   }

@@ -21,7 +21,7 @@ import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { Storage } from "../core/ports/storage.ts"
 import type { LogoutNotice, WireMessage, Transport } from "../core/ports/transport.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import { isFullMember } from "../core/refresh/state/members.ts"
+import { findMemberWithSameKey, isFullMember, wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
 import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
 import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"
@@ -89,15 +89,25 @@ export class ClusterLogout {
     const { server, stateMachine, transport } = this.#options
     const { state } = stateMachine
     loginRunner.commands.logoutRequested()
-    const disk = this.#options.carryOver.readDisk().state
+    const onDisk = this.#options.carryOver.readDisk()
+    const disk = onDisk.state
     const newest = this.#newestLogin(disk)
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
     if (newest !== null) throwIfForbiddenHere("log out", stateMachine.devices())
-    if (disk.members.length > 1 && isFullMember(disk, self))
-      loginRunner.commands.withholdEarlierLogins()
-    if (newest === null && !mayOthersHaveOwn)
+    // A read-only member would go on to serve a login that it has missed.
+    if (findMemberWithSameKey(disk, self)?.capability === "owner-only")
+      throwIfForbiddenHere("log out", onDisk.devices())
+    const withhold = (): void => {
+      if (mayMissLogins(disk, self) || mayMissLogins(state, self))
+        loginRunner.commands.withholdEarlierLogins()
+    }
+    if (newest === null && !mayOthersHaveOwn) {
+      withhold()
       return loginRunner.commands.progress(replicatedLog.hasQuorum)
+    }
+    // If the disk fails, the known login must still end here. That step reports the failure.
+    tryOrNull(withhold)
     // A peer may have logged in for itself since it last confirmed.
     this.#confirmed.clear()
     const hadQuorum = replicatedLog.hasQuorum
@@ -241,6 +251,16 @@ export class ClusterLogout {
     const { clusterId } = this.#options.stateMachine.state
     return Buffer.from(`quorate logout 1\n${JSON.stringify([clusterId, by, epoch, revokes, atMs])}`)
   }
+}
+
+/**
+ * False only if the state shows that the member is alone, or gets no tokens. A member that has just
+ * been admitted, or has lost its log, doesn't find its own ID there yet.
+ */
+function mayMissLogins(state: ClusterState, self: MemberId): boolean {
+  const member = findMemberWithSameKey(state, self)
+  if (member === undefined) return !wasRemoved(state, self)
+  return member.capability !== "witness" && (state.members.length > 1 || member.id !== self)
 }
 
 function isNewer({ atMs, epoch }: LogoutNotice, known: LogoutNotice | null): boolean {

@@ -230,6 +230,7 @@ export class StatusReport {
     const { peers, runner, stateMachine } = this.#options
     const { rejoin, trust } = membership
     const { term } = runner.status
+    const hasAppliedTerm = term > 0 && replicatedLog.appliedTerm === term
     const policy = stateMachine.state.provider?.settings.replayPolicy
     const view = this.#view()
     return {
@@ -237,7 +238,7 @@ export class StatusReport {
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: replicatedLog.hasQuorum,
       failoverLeftMs: replicatedLog.failoverLeftMs,
-      caughtUp: term > 0 && replicatedLog.appliedTerm === term && !rejoin.waitsToRejoin,
+      caughtUp: hasAppliedTerm && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
       isDiskFull: run.isDiskFull,

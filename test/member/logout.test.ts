@@ -150,6 +150,56 @@ test("a device that has the others' admissions only on its disk withholds a logi
   expect(cluster.heads()).toEqual(["-", "2.1", "2.1"])
 })
 
+test.each(["full", "owner-only"] as const)(
+  "a new %s member that logs out before it has the log withholds the login, but not the next one",
+  async (capability) => {
+    const cluster = await Cluster.loggedIn({ members: 1 })
+    await cluster.admit(0, capability)
+    cluster.world.network.partition([])
+    expect(cluster.status(1).epoch).toBe(0)
+
+    await cluster.finish(cluster.at(1).logout())
+    cluster.member(1).crash()
+    cluster.member(1).start()
+    await meet(cluster)
+    expect(cluster.heads()).toEqual(["1.1", "-"])
+
+    await cluster.login(0)
+    await cluster.runFor(5_000)
+    expect(cluster.heads()).toEqual(["2.1", "2.1"])
+  },
+)
+
+test.each([
+  ["has missed the login", false],
+  ["has its admission only on its disk", true],
+])("a read-only member that %s declines a logout", async (_, restarts) => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  await cluster.finish(cluster.at(0).logout())
+  await cluster.admit(0, "owner-only")
+  await cluster.until("it has the log", () => cluster.status(1).members.length === 2)
+  cluster.world.network.partition([])
+  if (restarts) {
+    cluster.member(1).crash()
+    cluster.member(1).start()
+  }
+  await cluster.login(0)
+
+  await expect(cluster.finish(cluster.at(1).logout())).rejects.toMatchObject({ code: "DECLINED" })
+
+  await meet(cluster)
+  expect(cluster.heads()).toEqual(["3.1", "3.1"])
+})
+
+test("a new member whose disk is full doesn't report a logout that a restart would undo", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  await cluster.admit(0)
+  cluster.world.network.partition([])
+  cluster.member(1).disk.fill(true)
+
+  await expect(cluster.finish(cluster.at(1).logout())).rejects.toMatchObject({ kind: "store" })
+})
+
 test("a device that logged out with a quorum gets the next login, although it was off meanwhile", async () => {
   const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
   await cluster.finish(cluster.at(1).logout())
@@ -221,6 +271,38 @@ test.for(releases)("a device with $version stays, and confirms through the log",
   expect(confirmedAt(cluster, 0)).toEqual(["m1"])
   await cluster.login(0)
   await cluster.until("both have the next login", () => cluster.all("3.1"))
+})
+
+test("a device that restarts doesn't report a logout that a login on its disk has followed", async () => {
+  // A storage witness that leads announces the commit index that it has saved, which may be old.
+  const commit = { last: 0, limit: Infinity }
+  const coordinator: typeof TODAY.coordinator = (options) => {
+    const send = options.transport.send.bind(options.transport)
+    options.transport.send = (to, sent) => {
+      if (sent.type !== "raft" || sent.message.type !== "append") return send(to, sent)
+      commit.last = Math.min(sent.message.commit, commit.limit)
+      return send(to, { ...sent, message: { ...sent.message, commit: commit.last } })
+    }
+    return TODAY.coordinator(options)
+  }
+  const programs = [{ ...TODAY, coordinator }]
+  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, programs })
+  // The second logout puts an entry between the snapshot and the login.
+  for (const _ of [1, 2]) {
+    await cluster.finish(cluster.at(0).logout())
+    await cluster.runFor(5_000)
+  }
+  const beforeLogin = commit.last
+  await cluster.login(0)
+  await cluster.until("both have the login", () => cluster.all("3.1"))
+  cluster.member(1).crash()
+  commit.limit = beforeLogin
+
+  cluster.member(1).start()
+  await cluster.until("it has a leader", () => cluster.status(1).quorum)
+  await cluster.runFor(500)
+
+  expect(cluster.status(1)).toMatchObject({ epoch: 2, stage: "connecting", cause: "starting" })
 })
 
 /** A cluster in which the test can sign and send in the name of any member. */

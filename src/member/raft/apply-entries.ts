@@ -4,6 +4,7 @@
  */
 
 import type { Entry, RaftStatus, Snapshot, Term } from "../../core/raft/types.ts"
+import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { AddressBook } from "./address-book.ts"
@@ -29,6 +30,8 @@ export interface EntryApplierOptions {
 export class EntryApplier {
   readonly #options: EntryApplierOptions
   readonly #catchUp = new CatchUp()
+  /** The newest login that was on the disk at the start, until it is applied or replaced. */
+  #savedLogin: Entry | null = null
 
   constructor(options: EntryApplierOptions) {
     this.#options = options
@@ -39,10 +42,29 @@ export class EntryApplier {
     return this.#catchUp.term
   }
 
+  /** True while the state may be older than a login that this member served before its start. */
+  get isBeforeSavedLogin(): boolean {
+    return this.#savedLogin !== null
+  }
+
+  /** Reports the entries that were on the disk at the start. */
+  replay(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      const type = this.#entryWritten(entry)?.entry.type
+      if (type === "login" || type === "inherit") this.#savedLogin = entry
+    }
+  }
+
+  #reached({ index, term }: Entry | Snapshot): void {
+    const login = this.#savedLogin
+    if (login !== null && (index >= login.index || term > login.term)) this.#savedLogin = null
+  }
+
   restore(snapshot: Snapshot): void {
     const { addressBook, listener, stateMachine } = this.#options
     const levelBefore = levelOf(stateMachine.state)
     stateMachine.restore(snapshot.data)
+    this.#reached(snapshot)
     this.#levelChanged(levelBefore)
     addressBook.configCommitted(snapshot.config)
     addressBook.updateTransport(stateMachine.state, snapshot.index)
@@ -56,16 +78,17 @@ export class EntryApplier {
    */
   written(entry: Entry): void {
     const { addressBook, runner, stateMachine } = this.#options
-    this.entryWritten(entry)
+    this.#entryWritten(entry)
     addressBook.updateTransport(stateMachine.state, runner.status.applied)
   }
 
   /** The disk has this entry. It may not be committed. */
-  entryWritten(entry: Entry): void {
+  #entryWritten(entry: Entry): SignedEntry | null {
     const { addressBook, listener, stateMachine } = this.#options
     const read = entry.type === "app" ? stateMachine.read(entry) : null
     addressBook.entryWritten(entry, read)
     listener.written(entry, read)
+    return read
   }
 
   apply(entry: Entry): void {
@@ -89,6 +112,7 @@ export class EntryApplier {
         this.currentPairChanged()
       }
     }
+    this.#reached(entry)
     snapshots.applied(before, entry.index)
   }
 
