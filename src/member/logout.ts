@@ -89,15 +89,11 @@ export class ClusterLogout {
     const { server, stateMachine, transport } = this.#options
     const { state } = stateMachine
     loginRunner.commands.logoutRequested()
-    const onDisk = this.#options.carryOver.readDisk()
-    const disk = onDisk.state
+    const disk = this.#options.carryOver.readDisk().state
     const newest = this.#newestLogin(disk)
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
     if (newest !== null) throwIfForbiddenHere("log out", stateMachine.devices())
-    // A read-only member would go on to serve a login that it has missed.
-    if (findMemberWithSameKey(disk, self)?.capability === "owner-only")
-      throwIfForbiddenHere("log out", onDisk.devices())
     const withhold = (): void => {
       if (mayMissLogins(disk, self) || mayMissLogins(state, self))
         loginRunner.commands.withholdEarlierLogins()

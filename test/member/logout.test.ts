@@ -171,9 +171,9 @@ test.each(["full", "owner-only"] as const)(
 )
 
 test.each([
-  ["has missed the login", false],
-  ["has its admission only on its disk", true],
-])("a read-only member that %s declines a logout", async (_, restarts) => {
+  ["has missed a login", false],
+  ["has missed a login and restarted", true],
+])("a read-only member that %s withholds it after a logout", async (_, restarts) => {
   const cluster = await Cluster.loggedIn({ members: 1 })
   await cluster.finish(cluster.at(0).logout())
   await cluster.admit(0, "owner-only")
@@ -185,10 +185,12 @@ test.each([
   }
   await cluster.login(0)
 
-  await expect(cluster.finish(cluster.at(1).logout())).rejects.toMatchObject({ code: "DECLINED" })
+  await cluster.finish(cluster.at(1).logout())
 
   await meet(cluster)
-  expect(cluster.heads()).toEqual(["3.1", "3.1"])
+  expect(cluster.heads()).toEqual(["3.1", "-"])
+  await cluster.login(0)
+  await cluster.until("both have the next login", () => cluster.all("4.1"))
 })
 
 test("a new member whose disk is full doesn't report a logout that a restart would undo", async () => {
