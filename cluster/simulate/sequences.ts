@@ -164,7 +164,7 @@ async function setUp(
     fallback: "eager",
     lastResort: "resend",
     lifetimeSeconds: 3_600,
-    workerSurvives: true,
+    courierSurvives: true,
     observer: observerWith(note),
     // Merely naming a second API changes how an idempotent login is planned.
     ...(steps.some((step) => step.endsWith("second API")) && { targets: [SECOND_API] }),

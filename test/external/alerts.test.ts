@@ -82,7 +82,7 @@ async function refresh(cluster: Cluster, times: number): Promise<void> {
 test("each fault of a member causes only its own Prometheus alert, and every Grafana panel has data", async () => {
   const clusters = new Map<string, Cluster>()
   for (const name of Object.keys(TROUBLES)) {
-    clusters.set(name, await Cluster.loggedIn({ workerSurvives: false, lifetimeSeconds: 3_600 }))
+    clusters.set(name, await Cluster.loggedIn({ courierSurvives: false, lifetimeSeconds: 3_600 }))
   }
   const address = await serve(clusters)
   // The real waiting times would take minutes. promtool tests them below.

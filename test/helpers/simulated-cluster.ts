@@ -45,7 +45,7 @@ export interface ClusterOptions {
   /** @defaultValue 0: then every refresh was asked for by the test */
   readonly idleLimitMs?: number
   /** @defaultValue true */
-  readonly workerSurvives?: boolean
+  readonly courierSurvives?: boolean
   /** Uses real keys, and encodes every message as on the network. @defaultValue true */
   readonly real?: boolean
   readonly watch?: WorldWatch
@@ -84,7 +84,7 @@ export class Cluster {
       lastResort: "ask",
       fallback: "proof",
       idleLimitMs: 0,
-      workerSurvives: true,
+      courierSurvives: true,
       real: true,
       watch: IGNORE_ALL,
       clocks: [],

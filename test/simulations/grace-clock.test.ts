@@ -95,7 +95,7 @@ test("a resend that waits for the peers isn't sent after a sleep", async () => {
   cluster.world.setRoute({ replyLost: 1 })
   cluster.demand(0, true)
   await cluster.until("the server has the request", () => cluster.world.server.counts.posts === 1)
-  holder.crashRefreshWorker()
+  holder.crashCourier()
   await cluster.until("the resend is due", () => isAsking)
 
   holder.sleep()
@@ -128,7 +128,7 @@ test("a resend that is slow to prepare is sent while the window is open", async 
   cluster.demand(0, true)
   await cluster.until("the server has the request", () => cluster.world.server.counts.posts === 1)
 
-  cluster.member(0).crashRefreshWorker()
+  cluster.member(0).crashCourier()
   cluster.world.setRoute({ replyLost: 0 })
   await cluster.runFor(30_000)
 

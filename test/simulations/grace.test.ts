@@ -113,7 +113,7 @@ test("a refresh is in doubt if its worker dies between the second and the third 
   await cluster.until("the second request has arrived", () => world.server.counts.posts === 2)
   world.setRoute({ replyLost: 0 })
 
-  cluster.member(0).crashRefreshWorker()
+  cluster.member(0).crashCourier()
 
   await cluster.until("the refresh is in doubt", () => cluster.status(0).inDoubtSince !== null)
   expect(world.server.counts.posts).toBe(2)
@@ -170,7 +170,7 @@ test.each([30, 600])(
     await ask(cluster)
     await cluster.until("the server has it", () => cluster.world.server.counts.refreshes === 1)
     cluster.world.setRoute({ slowMs: 0 })
-    cluster.member(0).crashRefreshWorker()
+    cluster.member(0).crashCourier()
 
     await cluster.until("there is a token", () => cluster.all("1.2"), 170_000)
 

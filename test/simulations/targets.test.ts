@@ -227,7 +227,7 @@ test("a lost request isn't resent after a takeover has sent the token for anothe
   ask(cluster, 1, NOTES)
   await cluster.until("it has left", () => sent.length === 1)
   const member = cluster.member(1)
-  member.crashRefreshWorker()
+  member.crashCourier()
   await cluster.runFor(5_000)
   network.partition(cluster.members.map(({ id }) => [id]))
   member.crash()
@@ -235,7 +235,7 @@ test("a lost request isn't resent after a takeover has sent the token for anothe
   await cluster.runFor(10_000)
   await cluster.finish(cluster.at(1).takeOver(false))
   await cluster.until("the takeover has left", () => sent.length === 2)
-  member.crashRefreshWorker()
+  member.crashCourier()
   network.heal()
 
   for (let minutes = 0; minutes < 10; minutes += 1) {

@@ -64,7 +64,7 @@ export class Household {
       ...rules,
       lifetimeSeconds: HOUR_MS / 1_000,
       idleLimitMs: 30 * 24 * HOUR_MS,
-      workerSurvives: true,
+      courierSurvives: true,
       real: false,
       hasStorageWitness,
       standbyHooks: ({ at }) => this.devices[at] && standbyHooks(this.devices[at].store),

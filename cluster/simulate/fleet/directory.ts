@@ -41,7 +41,7 @@ export class Directory {
     this.#worker = new SimulatedRefreshWorker<Directory>(world, {
       ...options,
       member: this,
-      workerSurvives: options.isKept,
+      courierSurvives: options.isKept,
       place: () => this.#opener?.process.network ?? "",
       journal: () => this.#disk.openJournal(),
       lives: (life) => this.#opener?.life === life,

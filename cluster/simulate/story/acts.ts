@@ -67,7 +67,7 @@ const PROCESSES: readonly Act[] = [
       () => {
         story.note(`the ${who} of ${nameOf(member)} dies`)
         story.struck(`${who}-in-post`)
-        if (who === "courier") return member.crashRefreshWorker()
+        if (who === "courier") return member.crashCourier()
         if (who === "machine") member.crashMachine()
         else member.crash()
         story.later(randomBetween(story.random, 100, 60_000), () => member.start())

@@ -37,7 +37,7 @@ export interface DayOptions extends Partial<
   Pick<
     WorldOptions,
     | "clocks"
-    | "workerSurvives"
+    | "courierSurvives"
     | "fallback"
     | "lastResort"
     | "lifetimeSeconds"
@@ -78,7 +78,7 @@ export class Day {
       random,
       voters: 1,
       lifetimeSeconds: this.#lifetimeSeconds,
-      workerSurvives: options.workerSurvives ?? random() < 0.5,
+      courierSurvives: options.courierSurvives ?? random() < 0.5,
       real: false,
       clocks,
       programs: options.programs,

@@ -158,7 +158,7 @@ async function leaderReturnsWhileAsking(random: Random, observer: Observer): Pro
  * At its next restart, only the journal has the new pair.
  */
 async function restartsWhileAlone(random: Random, observer: Observer): Promise<void> {
-  const options = { observer, fallback: "eager", workerSurvives: true } as const
+  const options = { observer, fallback: "eager", courierSurvives: true } as const
   const [day, learner] = await cutOff(random, options)
   const before = day.at(learner).status().generation
   await whileServerWorks(day, learner, 50_000, async () => {
@@ -175,7 +175,7 @@ async function restartsWhileAlone(random: Random, observer: Observer): Promise<v
 /** The same with the lock. This server allows a resend, but the worker's response comes first. */
 async function restartsWithLock(random: Random, observer: Observer): Promise<void> {
   const policy = { type: pick(random, ["idempotent", "multi-use"] as const) }
-  const day = new Day(random, { observer, policy, lifetimeSeconds: 3_600, workerSurvives: true })
+  const day = new Day(random, { observer, policy, lifetimeSeconds: 3_600, courierSurvives: true })
   await day.begin(randomIntBelow(random, 2))
   const member = day.member(0)
   await whileServerWorks(day, member, 50_000, async () => {
@@ -326,7 +326,7 @@ async function hardened(random: Random, observer: Observer): Promise<void> {
 
 /** The response is too long for the pipe, and the worker dies just after it has recorded it. */
 async function workerDiesRecording(random: Random, observer: Observer): Promise<void> {
-  const day = new Day(random, { observer, workerSurvives: true })
+  const day = new Day(random, { observer, courierSurvives: true })
   await day.begin(randomIntBelow(random, 2))
   const member = day.member(0)
   await whileServerWorks(day, member, 3_000, () => {

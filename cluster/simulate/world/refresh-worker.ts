@@ -28,7 +28,7 @@ export interface SimulatedRefreshWorkerOptions<M extends Carried = SimulatedMemb
   /** The network that its requests leave from. @defaultValue one that no server rejects */
   readonly place?: () => string
   /** True if the application can die without its refresh worker. */
-  readonly workerSurvives: boolean
+  readonly courierSurvives: boolean
   /** Opens the journal again, for a process of its own. */
   readonly journal: () => Journal
   /** Returns true if the application that this object stands for still runs. */
@@ -75,9 +75,9 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
    * dies too.
    */
   crash(): void {
-    const { workerSurvives, member } = this.#options
+    const { courierSurvives, member } = this.#options
     if (!this.carrying && this.#trips.size === 0) return
-    if (workerSurvives) this.end(member.running)
+    if (courierSurvives) this.end(member.running)
     else member.crash()
   }
 
@@ -96,7 +96,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
 
   /** Returns the refresh worker for the application that `life` stands for. */
   of(clock: Clock, life: object): RefreshWorker {
-    const { workerSurvives, crypto, identity, lives, member, place } = this.#options
+    const { courierSurvives, crypto, identity, lives, member, place } = this.#options
     let next: Sending<M> | null = null
     let run = this.#run
     const takeNext = (): Sending<M> | null => {
@@ -128,7 +128,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       return work()
     }
     return {
-      kind: workerSurvives ? "process" : "inline",
+      kind: courierSurvives ? "process" : "inline",
       standBy: () => inner.standBy(),
       dial: (url) => inner.dial(url),
       send: async (key, request, hear = () => {}) => {
@@ -164,7 +164,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
    * it dies or its disk fails. An inline worker shares the handle of the primary process.
    */
   #journal(lose: () => void): Journal {
-    const { workerSurvives, dying, journal, member } = this.#options
+    const { courierSurvives, dying, journal, member } = this.#options
     const hosts = journal()
     let workers = hosts
     const asPrimary = <T>(work: () => T): T => dying(work, () => member.crash())
@@ -176,7 +176,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
         if (!this.carrying) return asPrimary(() => hosts.claim(key, at))
         return dying(
           () => {
-            workers = workerSurvives ? journal() : hosts
+            workers = courierSurvives ? journal() : hosts
             return workers.claim(key, at)
           },
           () => this.crash(),
@@ -187,11 +187,11 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
         // A response dies with its worker, so the primary process must not write it later.
         if (trip === undefined || trip.died) return
         try {
-          if (workerSurvives) dying(() => recordWithRetry(workers, journal, key, sealed), lose)
+          if (courierSurvives) dying(() => recordWithRetry(workers, journal, key, sealed), lose)
           else asPrimary(() => hosts.answer(key, sealed))
         } catch (error) {
           this.#world.watch.destroyed?.(trip.sending)
-          if (workerSurvives) return
+          if (courierSurvives) return
           throw error
         }
         trip.isRecorded = true

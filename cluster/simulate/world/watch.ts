@@ -56,9 +56,9 @@ export interface SimulatedMember {
   crash(): void
   /**
    * Crashes the refresh worker during a request. If the worker isn't a separate process, the
-   * application crashes too.
+   * application crashes too. `quorate/testing` exports this name.
    */
-  crashRefreshWorker(): void
+  crashCourier(): void
   /** Crashes the machine, with all its processes. */
   crashMachine(): void
   /**

@@ -43,8 +43,9 @@ export interface WorldOptions {
   readonly lateMs?: number | undefined
   /**
    * True if the refresh worker is a separate process, and so survives a crash of its application.
+   * `quorate/testing` exports this name.
    */
-  readonly workerSurvives: boolean
+  readonly courierSurvives: boolean
   readonly lastResort: LastResort
   /** @defaultValue "proof" */
   readonly fallback?: Fallback | undefined
@@ -204,7 +205,7 @@ class Simulation implements World, ProfileWorld {
   }
 
   #profile(at: number, identity: Identity, founders: MembersFile): Profile {
-    const { clocks, workerSurvives, lastResort, real = true } = this.#options
+    const { clocks, courierSurvives, lastResort, real = true } = this.#options
     const { fallback = "proof", idleLimitMs = 0, pacing = DEFAULT_RAFT_TIMING } = this.#options
     for (const from of [0, KEY_BYTES]) this.watch.madeKey?.(secretOf(at).subarray(from))
     const profile: Profile = new Profile(this, {
@@ -214,7 +215,7 @@ class Simulation implements World, ProfileWorld {
       founders,
       clock: clocks?.[at] ?? { skewMs: 0, drift: 0, countsSleep: false },
       pacing,
-      workerSurvives,
+      courierSurvives,
       // As in `open-profile.ts`, a standby login never risks a replay.
       lastResort: at < 0 ? "ask" : lastResort,
       fallback,

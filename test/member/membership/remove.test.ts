@@ -23,7 +23,7 @@ test("after a removal the other members have a new pair that the removed member 
 // A counterexample from the model. After the removal a new refresh lock began at once, and the
 // strict server revoked the login because the removed member had already used the token.
 test("after the removal of a holder that may have sent the token, no other member sends it without need", async () => {
-  const cluster = await Cluster.loggedIn({ workerSurvives: false })
+  const cluster = await Cluster.loggedIn({ courierSurvives: false })
   const holder = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
   const { id } = cluster.status(holder).members.find(({ self }) => self) ?? { id: "" }

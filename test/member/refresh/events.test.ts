@@ -42,7 +42,7 @@ test("each failed refresh at a busy server emits one event", async () => {
 })
 
 test("an attempt whose refresh worker died is reported by the next run, without a duration", async () => {
-  const cluster = await Cluster.loggedIn({ workerSurvives: false })
+  const cluster = await Cluster.loggedIn({ courierSurvives: false })
   cluster.world.setRoute({ slowMs: 1_000 })
   cluster.demand(0)
   await cluster.until("it is sent", () => cluster.member(0).carrying)

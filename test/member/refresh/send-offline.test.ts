@@ -182,7 +182,7 @@ test.each([
   ["an inline worker with a locked journal", false, { type: "locked" }],
 ] as const)("%s leaves no gap between the pairs in the journal", async (_, isProcess, fault) => {
   const options = { policy: { type: "reject" }, fallback: "eager" } as const
-  const cluster = await Cluster.loggedIn({ ...options, workerSurvives: isProcess })
+  const cluster = await Cluster.loggedIn({ ...options, courierSurvives: isProcess })
   await cluster.runFor(1_000)
   isolate(cluster)
   cluster.member(0).crash()

@@ -50,7 +50,7 @@ class Account {
       voters: members,
       policy: { type: "strict" },
       lifetimeSeconds: LIFE / 1_000,
-      workerSurvives: true,
+      courierSurvives: true,
       lastResort: "ask",
       watch: {
         ...IGNORE_ALL,
