@@ -10,7 +10,7 @@
 import { spawn } from "node:child_process"
 import { randomInt, randomUUID } from "node:crypto"
 import { globSync, mkdtempSync, rmSync } from "node:fs"
-import { availableParallelism, tmpdir } from "node:os"
+import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
 
@@ -109,10 +109,9 @@ async function checksAndTests(files: readonly string[], filter: TagFilter): Prom
   // The core must reach its coverage by its own tests, so they run apart from the others.
   const core = filesOf("quick").filter((path) => path.startsWith("test/core/"))
   // The core's tests never wait, and the checks use what Vitest's start and report leave idle.
-  const workers = `--maxWorkers=${availableParallelism()}`
   await Promise.all([
     isWhole && script("npm run check"),
-    tests(core, filter, workers, ...(isWhole ? ["--coverage"] : [])),
+    tests(core, filter, ...(isWhole ? ["--coverage"] : [])),
   ])
   await tests(
     files.filter((path) => !core.includes(path)),
