@@ -144,8 +144,24 @@ test("a gateway of the packed package informs WebSocket clients and Prometheus a
   expect(await metrics.text()).toMatch(/^quorate_generation\{.*\} 1$/m)
 })
 
-test("the packed types accept a registry of the application's own prom-client", () => {
+/** The compiler's errors in an application that has this source, and lacks Node's types. */
+function typeErrors(source: string): string {
   const home = join(modules, "..")
+  writeFileSync(join(home, "main.mts"), source)
+  const compilerOptions = { strict: true, noEmit: true, module: "nodenext", types: [] }
+  writeFileSync(
+    join(home, "tsconfig.json"),
+    JSON.stringify({ compilerOptions, files: ["main.mts"] }),
+  )
+  const tsc = join(ROOT, "node_modules/typescript/bin/tsc")
+  return spawnSync(process.execPath, [tsc, "-p", home], { encoding: "utf8" }).stdout
+}
+
+test("the packed types compile without Node's types", () => {
+  expect(typeErrors('export * from "quorate"')).toBe("")
+})
+
+test("the packed types accept a registry of the application's own prom-client", () => {
   symlinkSync(join(ROOT, "node_modules/prom-client"), join(modules, "prom-client"), "junction")
   const source = `
     import { Gauge, register } from "prom-client"
@@ -156,16 +172,8 @@ test("the packed types accept a registry of the application's own prom-client", 
       return new Gauge({ name: "a", help: "a", registers: [registry] })
     }
   `
-  writeFileSync(join(home, "metrics.mts"), source)
-  const compilerOptions = { strict: true, noEmit: true, module: "nodenext", types: [] }
-  writeFileSync(
-    join(home, "tsconfig.json"),
-    JSON.stringify({ compilerOptions, files: ["metrics.mts"] }),
-  )
-  const tsc = join(ROOT, "node_modules/typescript/bin/tsc")
-  const { stdout } = spawnSync(process.execPath, [tsc, "-p", home], { encoding: "utf8" })
 
-  expect(stdout).toBe("")
+  expect(typeErrors(source)).toBe("")
 })
 
 /** The newest TypeScript that still has the old `moduleResolution: node`. */

@@ -9,7 +9,8 @@ import type * as Https from "node:https"
 
 import { waitForResponse, readBodyWithLimit } from "#http/answer"
 import { NoAnswerError } from "./retry.ts"
-import { type StoreUrl, readStoreTlsOptions } from "./store-url.ts"
+import { readStoreTlsOptions } from "./store-tls.ts"
+import type { StoreUrl } from "./store-url.ts"
 
 const BYTES_MAX = 4_194_304
 /**

@@ -9,13 +9,8 @@ import type { Redis as RedisOfIoredis } from "ioredis"
 import { errorCodeOrNull, oldPackageError } from "#base/errors"
 import { invalidOption, missingPackageError } from "./errors.ts"
 import { roundRobinConnector, readSentinelUrl, type SentinelUrl } from "./redis-sentinel.ts"
-import {
-  storeDisplayName,
-  readStoreUrl,
-  SCHEMES,
-  SENTINEL_EXAMPLE,
-  readStoreTlsOptions,
-} from "./store-url.ts"
+import { readStoreTlsOptions } from "./store-tls.ts"
+import { storeDisplayName, readStoreUrl, SCHEMES, SENTINEL_EXAMPLE } from "./store-url.ts"
 
 export interface RedisLink {
   call(command: string, ...args: readonly string[]): Promise<unknown>
