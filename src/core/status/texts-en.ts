@@ -212,7 +212,7 @@ export const EN_SETUP = {
       "The storage witness isn't set up yet. {device} needs its URL too, and has to stay on until the setup is done.",
     "finish-setup-here":
       "The storage witness isn't set up yet. This device has to stay on until the setup is done.",
-    meet: "{device} must meet the new device once, or it may get no more tokens. Have both on at the same time, in the same network.",
+    meet: "{device} may get no more tokens until it has met the new device. Have both on at the same time, in the same network.",
     "stay-near":
       "The storage witness serves two devices. This one gets new tokens only while it can reach {device}.",
     "prepare-inviter":

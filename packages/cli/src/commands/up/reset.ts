@@ -165,7 +165,7 @@ function consequencesText(status: ClusterStatus): string {
     const self = status.members.find((one) => one.self)
     const meeting = meetingText(self?.id, status) ?? possibleMeetingText(status)
     return linesText([
-      `This device leaves the login to ${quotedNames(devices)}, and forgets it here.`,
+      `This device forgets the login. It stays on ${quotedNames(devices)}.`,
       meeting,
     ])
   }
