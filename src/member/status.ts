@@ -183,6 +183,7 @@ export class StatusReport {
     const isHardened = levelOf(state) >= 2
     return {
       ...loginStatus(view, since, token, login.loginRunner.commands.provider(), this.#nextMs(view)),
+      ...login.finalResults.committedVersion,
       quorum: replicatedLog.hasQuorum && !run.hasStopped && !oldDisk.isWaiting,
       leader: replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),

@@ -17,7 +17,13 @@ import type { Transport } from "../../core/ports/transport.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { wasRemoved } from "../../core/refresh/state/members.ts"
-import type { ClusterState, MemberId, ResultEntry, TokenPair } from "../../core/refresh/types.ts"
+import type {
+  ClusterState,
+  MemberId,
+  ResultEntry,
+  TokenPair,
+  TokenVersion,
+} from "../../core/refresh/types.ts"
 import { encodeEntry } from "../../io/wire/entries.ts"
 import { ENTRY_BYTES_MAX } from "../../io/wire/schemas.ts"
 import type { RaftRunner } from "../raft/runner.ts"
@@ -49,6 +55,7 @@ export class PostRemovalResults {
   readonly #journalReader: JournalReader
   readonly #accepted = new Map<MemberId, number>()
   #pairs: Promise<readonly ResultEntry[]> = Promise.resolve([])
+  #committedVersion: TokenVersion | null = null
 
   constructor(options: PostRemovalResultsOptions) {
     this.#options = options
@@ -61,6 +68,11 @@ export class PostRemovalResults {
    */
   get pairs(): Promise<readonly ResultEntry[]> {
     return this.#pairs
+  }
+
+  /** The last version known to be committed, once the search has applied entries beyond it. */
+  get committedVersion(): TokenVersion | null {
+    return this.#committedVersion
   }
 
   /**
@@ -92,6 +104,8 @@ export class PostRemovalResults {
       for (const entry of storage.load()?.entries ?? []) {
         if (results.length > 0) break
         if (entry.type !== "app" || entry.index <= applied) continue
+        const { epoch, pair } = stateMachine.state
+        this.#committedVersion ??= { epoch, generation: pair?.generation ?? 0 }
         stateMachine.apply(entry)
         results = await this.#read(untilMs)
       }

@@ -217,3 +217,23 @@ test("a device is removed although it came back under a new ID meanwhile, as aft
 
   expect(found()).toBeUndefined()
 })
+
+test("a removed leader doesn't report a login that it could not commit", async () => {
+  const cluster = await Cluster.loggedIn()
+  const { network } = cluster.world
+  const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
+  const { id } = cluster.member(leader)
+  const others = cluster.members.filter(({ at }) => at !== leader)
+  const other = cluster.at((leader + 1) % 3)
+  network.partition([others.map((member) => member.id)])
+  await cluster.login(leader).catch(() => {})
+  await cluster.finish(other.remove(id, true))
+
+  network.heal()
+  await cluster.until("it knows", () => cluster.status(leader).cause === "removed", 120_000)
+  await cluster.runFor(1_000)
+
+  expect(other.status().epoch).toBe(1)
+  expect(cluster.status(leader)).toMatchObject({ epoch: 1, generation: 1 })
+  expect(cluster.at(leader).token()).toBeNull()
+})
