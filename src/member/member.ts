@@ -88,18 +88,18 @@ export class Member {
    * the others lack.
    */
   #listen(): Promise<void> {
-    const { context, log, transport } = this.#parts
+    const { context, log, receiver, transport } = this.#parts
     const { login, membership } = this
     const { peers } = this.replicatedLog.parts
     return transport.start({
       resends: context.lastResort === "resend",
       message: (from, message) => {
-        if (!membership.isRemoved) this.#parts.receiver.message(from, message)
+        if (!membership.isRemoved) this.#receive(() => receiver.message(from, message))
       },
       peer: (id, up, program) => {
         if (membership.isRemoved) return
         if (program !== undefined) peers.rememberProgram(id, program)
-        this.#parts.receiver.peer(id, up)
+        this.#receive(() => receiver.peer(id, up))
         login.loginRunner.emit({ type: "member", id, connected: up })
       },
       refused: (reason, key) => {
@@ -115,6 +115,16 @@ export class Member {
       removalDelivered: (to) => membership.removedDevices.told(to),
       surrendered: (from, result) => login.finalResultReceived(from, result),
     })
+  }
+
+  /** After any failed write, even one that this member could do without, reads fail too. */
+  #receive(handle: () => void): void {
+    try {
+      handle()
+    } catch (error) {
+      if (!isQuorateError(error) || error.kind !== "store") throw error
+      this.stop(error)
+    }
   }
 
   /**

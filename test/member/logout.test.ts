@@ -202,6 +202,21 @@ test("a new member whose disk is full doesn't report a logout that a restart wou
   await expect(cluster.finish(cluster.at(1).logout())).rejects.toMatchObject({ kind: "store" })
 })
 
+test("a new member whose logout has filled its disk stops when a snapshot arrives", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  await cluster.runFor(5_000)
+  await cluster.admit(0)
+  // It has saved the leader's term, but has no log yet.
+  await cluster.until("it has a leader", () => cluster.status(1).leader !== null)
+  expect(cluster.status(1).epoch).toBe(0)
+  cluster.member(1).disk.fill(true)
+  await expect(cluster.at(1).logout()).rejects.toMatchObject({ kind: "store" })
+
+  await cluster.runFor(1_000)
+
+  expect(cluster.status(1).cause).toBe("store_full")
+})
+
 test("a device that logged out with a quorum gets the next login, although it was off meanwhile", async () => {
   const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
   await cluster.finish(cluster.at(1).logout())
