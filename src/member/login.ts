@@ -387,8 +387,10 @@ export class LoginCommands {
         logoutRequests = this.#logoutRequests
         await this.#submitLogout(Math.min(this.#stateMachine.state.epoch, this.#loggedOutEpoch))
       } while (logoutRequests !== this.#logoutRequests)
-      const { epoch, pair } = this.#stateMachine.state
-      if (!this.isLogoutOrdered) this.#withholdUpTo(pair === null ? 0 : epoch)
+      const { state } = this.#stateMachine
+      const isWitness = findMemberById(state, this.#options.self)?.capability === "witness"
+      const hasTokens = state.pair !== null && !isWitness
+      if (!this.isLogoutOrdered) this.#withholdUpTo(hasTokens ? state.epoch : 0)
       this.#proposals.progress()
     } catch {
       // The next `progress` with a quorum proposes it again.

@@ -170,6 +170,17 @@ test.each(["full", "owner-only"] as const)(
   },
 )
 
+test("a new witness that logs out before it has the log asks for no login", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1 })
+  await cluster.admit(0, "witness")
+  cluster.world.network.partition([])
+
+  await cluster.finish(cluster.at(1).logout())
+  await meet(cluster)
+
+  expect(cluster.status(1)).toMatchObject({ stage: "ready", cause: null, epoch: 1 })
+})
+
 test.each([
   ["has missed a login", false],
   ["has missed a login and restarted", true],
