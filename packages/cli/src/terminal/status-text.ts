@@ -276,7 +276,8 @@ export function devicesText(
   const stateOf = (member: MemberStatus): string => {
     const { capability, connected, generation, lastSeen, self } = member
     if (self) return "here"
-    if (!connected) return lastSeen === null ? "away" : `away for ${durationText(nowMs - lastSeen)}`
+    // Idle members exchange no messages, so the device may have left long after that time.
+    if (!connected) return lastSeen === null ? "away" : `away, seen ${timeAgoText(lastSeen, nowMs)}`
     const isBehind = capability !== "witness" && generation !== null && generation < newest
     return isBehind ? "catching up" : "connected"
   }

@@ -97,9 +97,9 @@ test("`status` shows first what the user has to do, and leaves out which device 
     "  refreshes    desk",
     "  key          in a file",
     "",
-    "DEVICE  STATE               VERSION",
-    "laptop  here                -",
-    "desk    away for 3 h 2 min  -",
+    "DEVICE  STATE                     VERSION",
+    "laptop  here                      -",
+    "desk    away, seen 3 h 2 min ago  -",
   ])
 })
 
