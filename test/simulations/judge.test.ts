@@ -35,7 +35,7 @@ describe("the judge's rules", () => {
   /** m0 has logged in, and the server has replaced the first token. */
   function refreshed(isDestroyed: boolean): Judge {
     const judge = new Judge()
-    judge.loggedIn("first")
+    judge.loginRequested("m0", "first")()
     judge.served("m0", "first")
     judge.processed({ device: "m0", refreshToken: "first", successor: "second", isDestroyed })
     judge.faultsStopped()
@@ -68,9 +68,23 @@ describe("the judge's rules", () => {
     expect(refreshed(true).lacks("m1", null)).toBe(null)
   })
 
+  test("a device that catches up doesn't bring back a login that a later one has replaced", () => {
+    const judge = refreshed(false)
+    judge.loginRequested("m0", "interrupted")
+    judge.died("m0")
+    judge.loginRequested("m0", "slow")
+    judge.loginRequested("m1", "later")()
+    judge.served("m1", "later")
+
+    judge.served("m0", "interrupted")
+    expect(judge.working()).toBe("later")
+    judge.served("m0", "slow")
+    expect(judge.working()).toBe("slow")
+  })
+
   test("a login that is still in progress may outlast a logout, but a complete one may not", () => {
     const judge = refreshed(false)
-    judge.loggedIn("in progress")
+    judge.loginRequested("m1", "in progress")
     judge.logoutRequested("m1")()
 
     expect(judge.served("m1", "in progress")).toBe(null)
@@ -80,7 +94,7 @@ describe("the judge's rules", () => {
   test("a logout ends the logins that were made before it, and a removal ends all", () => {
     const judge = refreshed(false)
     const succeeded = judge.logoutRequested("m0")
-    judge.loggedIn("next")
+    judge.loginRequested("m0", "next")
     succeeded()
 
     expect(judge.served("m0", "second")).toMatch(/^rule 3/)

@@ -34,6 +34,7 @@ export class Hearing {
     destroyed: (sending) => this.#destroy(sending),
     revoked: (_, current) => this.judge.revoked(current),
     started: (member) => this.#listen(member),
+    died: (member) => this.judge.died(nameOf(member)),
   }
 
   /** Returns what one of the devices still lacks by rule 2, or null. */

@@ -26,6 +26,10 @@ interface Grant {
   readonly servedOn: Set<string>
   /** The devices on which a logout has ended it. */
   readonly endedOn: Set<string>
+  /** The device whose login command still runs. Null once the command has ended. */
+  loggingIn: string | null
+  /** The grants whose login commands had ended when this one began. They can't replace it. */
+  readonly replaces: readonly Grant[]
 }
 
 export class Judge {
@@ -34,7 +38,7 @@ export class Judge {
   readonly #uses: Use[] = []
   /** The refresh tokens whose access token a caller has got. */
   readonly #served = new Set<string>()
-  /** The last grant that callers began to get tokens of. */
+  /** The last grant that callers began to get tokens of, unless they got those of a later login. */
   #inUse: Grant | null = null
   /** The devices at which the user has logged out, and that have served no token since. */
   readonly #loggedOut = new Set<string>()
@@ -42,8 +46,19 @@ export class Judge {
   /** The refresh tokens that were issued before the faults stopped. */
   #old = new Set<string>()
 
-  loggedIn(newest: string): void {
-    this.#grants.set(newest, { newest, isOver: false, servedOn: new Set(), endedOn: new Set() })
+  /** Call the result when the command ends, with or without success. */
+  loginRequested(device: string, newest: string): () => void {
+    const replaces = [...this.#grants.values()].filter(({ loggingIn }) => loggingIn === null)
+    const [servedOn, endedOn] = [new Set<string>(), new Set<string>()]
+    const grant: Grant = { newest, isOver: false, servedOn, endedOn, loggingIn: device, replaces }
+    this.#grants.set(newest, grant)
+    return () => (grant.loggingIn = null)
+  }
+
+  /** A command ends with its process. */
+  died(device: string): void {
+    for (const grant of this.#grants.values())
+      if (grant.loggingIn === device) grant.loggingIn = null
   }
 
   /** Rule 1. Called for every request, also if the server doesn't process it. */
@@ -87,7 +102,7 @@ export class Judge {
   /** Rule 3. A caller got the access token that was issued with `refreshToken`. */
   served(device: string, refreshToken: string): string | null {
     const grant = this.#grantOf(refreshToken)
-    if (grant.servedOn.size === 0) this.#inUse = grant
+    if (grant.servedOn.size === 0 && !this.#inUse?.replaces.includes(grant)) this.#inUse = grant
     grant.servedOn.add(device)
     this.#served.add(refreshToken)
     this.#loggedOut.delete(device)
