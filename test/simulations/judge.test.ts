@@ -91,6 +91,19 @@ describe("the judge's rules", () => {
     expect(judge.served("m1", "first")).toMatch(/^rule 3/)
   })
 
+  test("a logout may end a login that begins before its command returns, but no later one", () => {
+    const judge = refreshed(false)
+    const succeeded = judge.logoutRequested("m0")
+    judge.loginRequested("m1", "overlapping")()
+    judge.served("m1", "overlapping")
+    succeeded()
+    expect(judge.working()).toBe(null)
+
+    judge.loginRequested("m1", "later")()
+    judge.served("m1", "later")
+    expect(judge.working()).toBe("later")
+  })
+
   test("a logout ends the logins that were made before it, and a removal ends all", () => {
     const judge = refreshed(false)
     const succeeded = judge.logoutRequested("m0")

@@ -81,15 +81,18 @@ export class Judge {
   }
 
   /**
-   * A logout ends the logins that are complete, and may end those still in progress. Call the
-   * result if the command succeeds.
+   * A logout ends the logins that are complete, and may end those that overlap its command. Call
+   * the result if the command succeeds.
    */
   logoutRequested(device: string): () => void {
     const grants = [...this.#grants.values()]
     for (const grant of grants) grant.isOver = true
     this.#loggedOut.add(device)
     const complete = grants.filter(({ servedOn }) => servedOn.size > 0)
-    return () => complete.forEach(({ endedOn }) => endedOn.add(device))
+    return () => {
+      for (const { endedOn } of complete) endedOn.add(device)
+      for (const grant of this.#grants.values()) grant.isOver = true
+    }
   }
 
   /** The device has told its callers that it is logged out, or that it was removed. */
