@@ -59,8 +59,10 @@ export function clusterFacts(report: MemberReport): ClusterFacts {
   }
 }
 
-function sharedStateOf({ members, quorum, stage, suspects }: MemberReport): SharedState {
+function sharedStateOf({ cause, members, quorum, stage, suspects }: MemberReport): SharedState {
   if (!quorum) return "no-quorum"
+  // No member that returns can bring that login back.
+  if (cause === "logged_out") return "ended"
   if (members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id)))
     return "awaits-member"
   return stage === "relogin" ? "ended" : "available"

@@ -160,6 +160,7 @@ describe("the facts of a member's report", () => {
     [{ stage: "refreshing", suspects: ["far"] }, "awaits-member"],
     [{ stage: "relogin", cause: "stuck", suspects: ["far"] }, "awaits-member"],
     [{ stage: "relogin", cause: "invalid_grant" }, "ended"],
+    [{ stage: "relogin", cause: "logged_out", suspects: ["far"] }, "ended"],
   ])("%j is %s", (changes, state) => {
     expect(clusterFacts({ ...usual, ...changes }).state).toBe(state)
   })
