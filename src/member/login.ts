@@ -318,9 +318,12 @@ export class LoginCommands {
     const isRepeated = epoch === this.#loggedOutEpoch
     this.#hasRevoked = revokes || (isRepeated && this.#hasRevoked)
     this.#loggedOutEpoch = epoch
-    // The only voter commits within this call.
-    this.progress(quorum)
-    if (this.#stateMachine.state.epoch <= epoch) this.#saveLogout(epoch)
+    try {
+      // First, because callers hear of the logout as soon as it is proposed.
+      this.#saveLogout(epoch)
+    } finally {
+      this.progress(quorum)
+    }
   }
 
   /**
