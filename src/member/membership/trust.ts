@@ -225,12 +225,12 @@ export class Trust {
   }
 
   /**
-   * A leader sends its entries before it announces their pair. So this one has been replaced,
-   * perhaps by a member whose connections this member rejects because it missed the admission.
+   * A peer has a pair that the leader has not sent. So the leader may have been replaced, perhaps
+   * by a member whose connections this member rejects because it missed the admission.
    */
-  versionAnnounced(from: MemberId, version: TokenVersion): void {
+  versionAnnounced(version: TokenVersion): void {
     const { runner, stateMachine } = this.#options
-    if (from === runner.status.leader && isOlder(versionOf(stateMachine.state), version))
+    if (runner.status.leader !== null && isOlder(versionOf(stateMachine.state), version))
       this.#askForLeader()
   }
 
