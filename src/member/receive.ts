@@ -20,6 +20,7 @@ import type { Voting } from "./raft/voters.ts"
 import type { PeerCheck } from "./refresh/peer-check.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 import type { SleepDetector } from "./time/sleep.ts"
+import type { StorageWitnessLink } from "./types.ts"
 
 export interface MessageReceiverOptions {
   readonly addressBook: AddressBook
@@ -30,6 +31,7 @@ export interface MessageReceiverOptions {
   readonly runner: RaftRunner
   readonly sleep: SleepDetector
   readonly stateMachine: StateMachine
+  readonly storageWitness: StorageWitnessLink | undefined
   readonly transport: Transport
   readonly trust: Trust
   readonly versionAnnouncer: VersionAnnouncer
@@ -76,8 +78,11 @@ export class MessageReceiver {
     if (message.type === "logout" || message.type === "logged-out") return
     if (message.type === "raft") {
       if (!trust.accepts(from, message.message)) return
-      if (message.message.type === "call")
+      if (message.message.type === "call") {
         addressBook.nameLeader(from, runner.status.leader, stateMachine.state)
+        // The peer may not vote, so that its quorum is this member and the storage witness.
+        this.#options.storageWitness?.wanted()
+      }
       return runner.input({ type: "message", from, message: message.message })
     }
     if (message.type === "need") {
@@ -126,7 +131,7 @@ export class MessageReceiver {
 
   #receiveVersion(from: MemberId, message: Extract<WireMessage, { type: "newest" }>): void {
     const { failed, loginRunner, trust, versionAnnouncer } = this.#options
-    trust.versionAnnounced(from, message)
+    trust.versionAnnounced(message)
     try {
       if (versionAnnouncer.received(from, message)) loginRunner.timeChanged()
     } catch (error) {

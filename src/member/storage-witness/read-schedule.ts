@@ -51,7 +51,7 @@ export class ReadSchedule {
     return isInDoubt ? Math.min(atMs, this.#confirmedAtMs + IN_DOUBT_READ_MS) : atMs
   }
 
-  /** A caller waits for a token or a command. */
+  /** A caller waits for a token or a command, or a peer needs a leader. */
   wanted(): void {
     const nowMs = this.#clock.nowMs()
     if (nowMs > this.#wantedUntilMs) this.resetBackoff()
