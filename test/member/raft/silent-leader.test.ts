@@ -3,6 +3,7 @@
 
 import { expect, test } from "vitest"
 
+import { TODAY } from "../../../cluster/simulate/world/member-release.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
@@ -32,4 +33,35 @@ test("a member whose leader has stopped answering checks the connections that ar
   )
 
   expect(asked).toEqual(new Set(cluster.members.map(({ id }) => id).filter((id) => id !== leader)))
+})
+
+test("an idle member catches up if its leader has gone, and it doesn't know the new one", async () => {
+  let deaf: MemberId | null = null
+  const coordinator: typeof TODAY.coordinator = (options) => {
+    const send: typeof options.transport.send = (to, message) => {
+      if (to !== deaf) options.transport.send(to, message)
+    }
+    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
+  }
+  const programs = [{ ...TODAY, coordinator }]
+  const options = { members: 1, learners: 2, lifetimeSeconds: 7_200, programs }
+  const cluster = await Cluster.loggedIn(options)
+  await cluster.runFor(60_000)
+  deaf = cluster.member(1).id
+  const newcomer = await cluster.admit(0)
+  await cluster.runFor(15 * 60_000)
+  cluster.member(2).crash()
+  await cluster.runFor(60_000)
+  await cluster.finish(cluster.at(0).suspend())
+  await cluster.runFor(60_000)
+  cluster.member(2).start()
+  await cluster.runFor(5 * 60_000)
+  expect(cluster.status(2).leader).toBe(cluster.member(newcomer).id)
+  cluster.member(0).sleep()
+  deaf = null
+
+  cluster.demand(newcomer, true)
+  await cluster.runFor(30_000)
+
+  expect(cluster.heads()).toEqual(["1.2", "1.2", "1.2"])
 })
