@@ -9,3 +9,6 @@ export interface MachineLock {
   release(): void
   close(): void
 }
+
+/** A lock that someone else has acquired, and that its new owner only has to close. */
+export type HeldLock = Pick<MachineLock, "close">

@@ -18,7 +18,7 @@ import { IpcClient } from "../../member/remote/ipc-client.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
-import type { MachineLock } from "../../core/ports/machine-lock.ts"
+import type { HeldLock, MachineLock } from "../../core/ports/machine-lock.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import { FailoverCoordinator } from "./failover.ts"
@@ -36,7 +36,7 @@ export interface PrimaryElectionOptions {
   readonly clock: Clock
   readonly random: Random
   /** Makes this process the primary process. Takes over the lock, and releases it if it throws. */
-  readonly host: (lock: MachineLock, again: () => void) => Promise<PrimaryMember>
+  readonly host: (lock: HeldLock, again: () => void) => Promise<PrimaryMember>
   /**
    * Called if this IPC client should be the next primary process, so that it can load what a
    * primary needs.
@@ -121,6 +121,8 @@ export class PrimaryElection {
   #metStranger = false
   /** Identifies the last primary process's socket, to recognise the socket of the next primary. */
   #socketMark: string | null = null
+  /** The profile's lock, between the end of a member and the start of the one that replaces it. */
+  #keptLock: MachineLock | null = null
   #endPause: () => void = () => {}
   #unwatch: () => void = () => {}
   #cancelStay: () => void = () => {}
@@ -185,6 +187,7 @@ export class PrimaryElection {
    * primary if the lock is free. Returns null if neither is possible yet.
    */
   async #attempt(): Promise<CurrentRole | null> {
+    if (this.#keptLock !== null) return this.#host(this.#keptLock)
     const { hostSecret, socket } = this.#options.directory
     if (this.#mustLetSuccessorsTry && !isSocketNew(socket, this.#socketMark)) return null
     const mark = socketFileIdentity(socket)
@@ -239,15 +242,24 @@ export class PrimaryElection {
     } finally {
       if (!isOurs) lock.close()
     }
-    if (!isOurs) return null
-    // The member has to be built again. Even if closing the old one fails, the lock is free and
-    // callers wait, so this process looks for a role again.
+    return isOurs ? this.#host(lock) : null
+  }
+
+  async #host(lock: MachineLock): Promise<CurrentRole> {
+    this.#keptLock = null
+    // The member has to be built again, even if closing the old one fails. This process keeps the
+    // lock meanwhile, because the member may need its environment, such as the keys of a bucket.
     const again = (): void => {
+      if (this.#closed || this.#currentRole !== role) return
       this.#unwatch()
+      this.#keptLock = lock
       const aside = this.#stopServing(role).catch(() => {})
       void aside.then(() => this.#seekAgain())
     }
-    const hosted = await this.#options.host(lock, again)
+    const close = (): void => {
+      if (this.#keptLock === null) lock.close()
+    }
+    const hosted = await this.#options.host({ close }, again)
     const role: CurrentRole = { role: "primary", lost: false, stay: () => {}, ...hosted }
     return role
   }
@@ -336,7 +348,7 @@ export class PrimaryElection {
     this.#unwatch()
     this.#cancelStay()
     this.#endPause()
-    await this.#seeking
+    await this.#seeking.finally(() => this.#keptLock?.close())
     await this.#currentRole?.close()
   }
 }

@@ -15,7 +15,7 @@ import { MemberPort } from "../../io/network/member-port.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { Log } from "../../core/ports/log.ts"
-import type { MachineLock } from "../../core/ports/machine-lock.ts"
+import type { HeldLock, MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteStorage } from "../../io/storage/sqlite.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
@@ -56,7 +56,7 @@ export interface PrimaryOptions {
  */
 export async function hostProfile(
   { directory, isShortLived, keyOf, log, options, reopen }: PrimaryOptions,
-  lock: MachineLock,
+  lock: HeldLock,
 ): Promise<PrimaryMember> {
   try {
     const settings = parseSessionOptions(options)
@@ -96,7 +96,7 @@ async function serve(
   coordinator: Coordinator,
   storage: Storage,
   profile: Profile,
-  lock: MachineLock,
+  lock: HeldLock,
   older: OldReleases,
 ): Promise<PrimaryMember> {
   try {

@@ -1,0 +1,107 @@
+// A member is built again after `quorate witness`, a readmission or a full disk. Its process stays
+// the primary, because another process may lack its environment, such as the keys of a bucket.
+
+import { join } from "node:path"
+
+import { expect, onTestFinished, test } from "vitest"
+
+import { systemClock } from "../../../src/io/machine/clock.ts"
+import { machineLock } from "../../../src/io/machine/lock.ts"
+import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
+import { PrimaryElection } from "../../../src/session/process/primary-election.ts"
+import { FakeMember } from "../../io/machine/fake-member.ts"
+import { testDirectory } from "../../io/storage/directory.ts"
+
+/** A primary process, and a rival that asks for the lock as soon as a member has closed it. */
+async function primaryAndRival() {
+  const directory = openProfileDirectory(join(testDirectory(), "p"))
+  const rival = machineLock(directory.hostLock)
+  const seen = {
+    builds: 0,
+    rivalWon: false,
+    rebuild: () => {},
+    whileClosing: () => {},
+    failure: null as Error | null,
+  }
+  const election = new PrimaryElection({
+    directory,
+    clock: systemClock,
+    random: Math.random,
+    host: async (lock, rebuild) => {
+      const close = async () => {
+        seen.whileClosing()
+        lock.close()
+        seen.rivalWon ||= rival.tryAcquire()
+      }
+      if (seen.failure !== null) {
+        await close()
+        throw seen.failure
+      }
+      seen.builds += 1
+      seen.rebuild = rebuild
+      return { coordinator: new FakeMember(), close }
+    },
+    prepare: () => {},
+    patienceMs: 1_000,
+    isShortLived: false,
+    log: null,
+  })
+  onTestFinished(() => election.coordinator.close().finally(() => rival.close()))
+  await election.take()
+  return { election, rival, seen }
+}
+
+test("no other process gets the lock while the member is built again", async () => {
+  const { election, seen } = await primaryAndRival()
+
+  for (const builds of [2, 3]) {
+    seen.rebuild()
+    await expect.poll(() => election.role).toBe("primary")
+    expect(seen).toMatchObject({ builds, rivalWon: false })
+  }
+
+  await election.coordinator.close()
+  expect(seen.rivalWon).toBe(true)
+})
+
+test("a member that asks twice is built once", async () => {
+  const { election, seen } = await primaryAndRival()
+  const { rebuild } = seen
+
+  rebuild()
+  rebuild()
+  await expect.poll(() => election.role).toBe("primary")
+  rebuild()
+
+  await new Promise(setImmediate)
+  expect(election.role).toBe("primary")
+  expect(seen.builds).toBe(2)
+})
+
+test("a session that closes before its member is built again releases the lock", async () => {
+  const { election, rival, seen } = await primaryAndRival()
+
+  seen.rebuild()
+  await election.coordinator.close()
+
+  expect(rival.tryAcquire()).toBe(true)
+  expect(seen.builds).toBe(1)
+})
+
+test("a member that asks while its session closes doesn't keep the lock", async () => {
+  const { election, rival, seen } = await primaryAndRival()
+  seen.whileClosing = seen.rebuild
+
+  await election.coordinator.close()
+
+  expect(rival.tryAcquire()).toBe(true)
+})
+
+test("a member that can't be built again leaves the lock to other processes", async () => {
+  const { seen } = await primaryAndRival()
+  seen.failure = new Error("the disk is full")
+
+  seen.rebuild()
+
+  await expect.poll(() => seen.rivalWon).toBe(true)
+})
