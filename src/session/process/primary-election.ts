@@ -97,8 +97,8 @@ interface CurrentRole extends PrimaryMember {
   readonly role: "primary" | "ipc-client"
   /** True once the primary process is gone. */
   lost: boolean
-  /** Tells the primary process that this IPC client isn't a short command. */
-  readonly stay: () => void
+  /** Called once this is the current role. */
+  readonly accepted: () => void
 }
 
 export class PrimaryElection {
@@ -229,8 +229,12 @@ export class PrimaryElection {
       },
     })
     const close = (): Promise<void> => coordinator.close()
-    const stay = (): void => link.note({ type: "stays" })
-    const role: CurrentRole = { role: "ipc-client", coordinator, lost: link.ended, stay, close }
+    const accepted = (): void => {
+      const { clock } = this.#options
+      this.#othersFirst = false
+      this.#cancelStay = clock.timer(clock.nowMs() + STAYING_MS, () => link.note({ type: "stays" }))
+    }
+    const role: CurrentRole = { role: "ipc-client", coordinator, lost: link.ended, accepted, close }
     return role
   }
 
@@ -247,21 +251,31 @@ export class PrimaryElection {
 
   async #host(lock: MachineLock): Promise<CurrentRole> {
     this.#keptLock = null
-    // The member has to be built again, even if closing the old one fails. This process keeps the
-    // lock meanwhile, because the member may need its environment, such as the keys of a bucket.
-    const again = (): void => {
-      if (this.#closed || this.#currentRole !== role) return
-      this.#unwatch()
-      this.#keptLock = lock
-      const aside = this.#stopServing(role).catch(() => {})
-      void aside.then(() => this.#seekAgain())
-    }
     const close = (): void => {
       if (this.#keptLock === null) lock.close()
     }
-    const hosted = await this.#options.host({ close }, again)
-    const role: CurrentRole = { role: "primary", lost: false, stay: () => {}, ...hosted }
+    // The member may ask to be built again while it starts, and more than once.
+    const asked = Promise.withResolvers<void>()
+    const hosted = await this.#options.host({ close }, () => asked.resolve())
+    const accepted = (): void => {
+      const stop = (): Promise<void> => this.#stopServing(role)
+      this.#unwatch = watchStopSignal({ stop, resume: () => this.#seekAgain() })
+      void asked.promise.then(() => this.#rebuild(role, lock))
+    }
+    const role: CurrentRole = { role: "primary", lost: false, accepted, ...hosted }
     return role
+  }
+
+  /**
+   * Replaces the member, even if closing the old one fails. This process keeps the lock meanwhile,
+   * because the member may need its environment, such as the keys of a bucket.
+   */
+  async #rebuild(role: CurrentRole, lock: MachineLock): Promise<void> {
+    if (this.#closed || this.#currentRole !== role) return
+    this.#unwatch()
+    this.#keptLock = lock
+    await this.#stopServing(role).catch(() => {})
+    this.#seekAgain()
   }
 
   #accept(role: CurrentRole | null): boolean {
@@ -271,14 +285,7 @@ export class PrimaryElection {
       role.role === "primary" ? "became the primary process" : "connected to the primary process",
     )
     this.coordinator.connect(role.coordinator)
-    if (role.role === "primary") {
-      const stop = (): Promise<void> => this.#stopServing(role)
-      this.#unwatch = watchStopSignal({ stop, resume: () => this.#seekAgain() })
-    } else {
-      const { clock } = this.#options
-      this.#othersFirst = false
-      this.#cancelStay = clock.timer(clock.nowMs() + STAYING_MS, role.stay)
-    }
+    role.accepted()
     return true
   }
 
@@ -290,8 +297,10 @@ export class PrimaryElection {
     if (this.#currentRole !== role) return Promise.resolve()
     this.#options.log?.info("is no longer the primary process")
     this.#currentRole = null
+    // A listener that closes the session during `disconnect` must wait for this member.
+    this.#seeking = Promise.resolve().then(() => role.close())
     this.coordinator.disconnect()
-    return (this.#seeking = role.close())
+    return this.#seeking
   }
 
   get #mustLetSuccessorsTry(): boolean {

@@ -13,14 +13,14 @@ import { FakeMember } from "../../io/machine/fake-member.ts"
 import { testDirectory } from "../../io/storage/directory.ts"
 
 /** A primary process, and a rival that asks for the lock as soon as a member has closed it. */
-async function primaryAndRival() {
+async function primaryAndRival(whileStarting = (_rebuild: () => void) => {}) {
   const directory = openProfileDirectory(join(testDirectory(), "p"))
   const rival = machineLock(directory.hostLock)
   const seen = {
     builds: 0,
     rivalWon: false,
     rebuild: () => {},
-    whileClosing: () => {},
+    whileClosing: (): unknown => null,
     failure: null as Error | null,
   }
   const election = new PrimaryElection({
@@ -29,7 +29,7 @@ async function primaryAndRival() {
     random: Math.random,
     host: async (lock, rebuild) => {
       const close = async () => {
-        seen.whileClosing()
+        await seen.whileClosing()
         lock.close()
         seen.rivalWon ||= rival.tryAcquire()
       }
@@ -39,6 +39,7 @@ async function primaryAndRival() {
       }
       seen.builds += 1
       seen.rebuild = rebuild
+      if (seen.builds === 1) whileStarting(rebuild)
       return { coordinator: new FakeMember(), close }
     },
     prepare: () => {},
@@ -51,13 +52,17 @@ async function primaryAndRival() {
   return { election, rival, seen }
 }
 
+/** The members of these tests start and close without waiting for anything. */
+const settled = () => new Promise(setImmediate)
+
 test("no other process gets the lock while the member is built again", async () => {
   const { election, seen } = await primaryAndRival()
 
   for (const builds of [2, 3]) {
     seen.rebuild()
-    await expect.poll(() => election.role).toBe("primary")
+    await settled()
     expect(seen).toMatchObject({ builds, rivalWon: false })
+    expect(election.role).toBe("primary")
   }
 
   await election.coordinator.close()
@@ -70,21 +75,37 @@ test("a member that asks twice is built once", async () => {
 
   rebuild()
   rebuild()
-  await expect.poll(() => election.role).toBe("primary")
+  await settled()
   rebuild()
 
-  await new Promise(setImmediate)
+  await settled()
   expect(election.role).toBe("primary")
   expect(seen.builds).toBe(2)
 })
 
-test("a session that closes before its member is built again releases the lock", async () => {
+test("a member that asks while it starts is built again", async () => {
+  const { election, seen } = await primaryAndRival((rebuild) => rebuild())
+
+  await settled()
+
+  expect(election.role).toBe("primary")
+  expect(seen).toMatchObject({ builds: 2, rivalWon: false })
+})
+
+test("a session that closes between two members releases the lock after the old one", async () => {
   const { election, rival, seen } = await primaryAndRival()
+  const oldMember = Promise.withResolvers<void>()
+  seen.whileClosing = () => oldMember.promise
+  let closed: Promise<void> | undefined
+  election.coordinator.subscribe(() => void (closed ??= election.coordinator.close()))
 
   seen.rebuild()
-  await election.coordinator.close()
+  await settled()
+  const wasFree = rival.tryAcquire()
+  oldMember.resolve()
+  await closed
 
-  expect(rival.tryAcquire()).toBe(true)
+  expect([wasFree, rival.tryAcquire()]).toEqual([false, true])
   expect(seen.builds).toBe(1)
 })
 
@@ -103,5 +124,6 @@ test("a member that can't be built again leaves the lock to other processes", as
 
   seen.rebuild()
 
-  await expect.poll(() => seen.rivalWon).toBe(true)
+  await settled()
+  expect(seen.rivalWon).toBe(true)
 })
