@@ -5,6 +5,7 @@ import { describe, expect, test, vi } from "vitest"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { LogoutNotice, Transport } from "../../src/core/ports/transport.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
+import { losing } from "../helpers/lossy-release.ts"
 import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
 import { CLUSTER } from "../../cluster/simulate/world/world.ts"
 import { releasedMembers } from "../released/released-member.ts"
@@ -381,13 +382,8 @@ test("a notice ends no later login, whichever epoch it names", async () => {
 })
 
 test("the mark of a committed logout ends with the next snapshot", async () => {
-  const coordinator: typeof TODAY.coordinator = (options) => {
-    const send: typeof options.transport.send = (to, message) => {
-      if (message.type !== "logout") options.transport.send(to, message)
-    }
-    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
-  }
-  const cluster = await Cluster.loggedIn({ members: 3, programs: [{ ...TODAY, coordinator }] })
+  const lossy = losing((_, message) => message.type === "logout")
+  const cluster = await Cluster.loggedIn({ members: 3, programs: [lossy] })
   await cluster.runFor(60_000)
 
   await cluster.finish(cluster.at(0).logout())

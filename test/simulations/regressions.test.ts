@@ -3,9 +3,9 @@
 import { expect, test } from "vitest"
 
 import { loginAnswer } from "../../cluster/simulate/story/login.ts"
-import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { REQUEST_LIFE_MS } from "../../src/core/refresh/timings.ts"
+import { losing } from "../helpers/lossy-release.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 
 const MINUTE_MS = 60_000
@@ -38,13 +38,8 @@ test("a restored sole voter does not send a token that its backup had only in th
 
 test("a member that crashes right after it has applied a logout does not serve the token again", async () => {
   // The notices are lost, so the others learn of the logout from the log.
-  const coordinator: typeof TODAY.coordinator = (options) => {
-    const send: typeof options.transport.send = (to, message) => {
-      if (message.type !== "logout") options.transport.send(to, message)
-    }
-    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
-  }
-  const cluster = await Cluster.loggedIn({ members: 3, programs: [{ ...TODAY, coordinator }] })
+  const lossy = losing((_, message) => message.type === "logout")
+  const cluster = await Cluster.loggedIn({ members: 3, programs: [lossy] })
   await cluster.runFor(MINUTE_MS)
   const other = cluster.member(1)
   cluster.world.ask(() => cluster.at(0).logout())
@@ -330,13 +325,7 @@ test("a read-only member reports the missing quorum, although full members could
 
 test("an idle member catches up if it has missed both the admission and the election of its leader", async () => {
   let deaf: string | null = null
-  const coordinator: typeof TODAY.coordinator = (options) => {
-    const send: typeof options.transport.send = (to, message) => {
-      if (to !== deaf) options.transport.send(to, message)
-    }
-    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
-  }
-  const programs = [{ ...TODAY, coordinator }]
+  const programs = [losing((to) => to === deaf)]
   const cluster = await Cluster.loggedIn({
     members: 1,
     learners: 1,

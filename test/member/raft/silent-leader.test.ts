@@ -3,8 +3,8 @@
 
 import { expect, test } from "vitest"
 
-import { TODAY } from "../../../cluster/simulate/world/member-release.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
+import { losing } from "../../helpers/lossy-release.ts"
 import { Cluster } from "../../helpers/simulated-cluster.ts"
 
 test("a member whose leader has stopped answering checks the connections that are still open", async () => {
@@ -37,13 +37,7 @@ test("a member whose leader has stopped answering checks the connections that ar
 
 test("an idle member catches up if its leader has gone, and it doesn't know the new one", async () => {
   let deaf: MemberId | null = null
-  const coordinator: typeof TODAY.coordinator = (options) => {
-    const send: typeof options.transport.send = (to, message) => {
-      if (to !== deaf) options.transport.send(to, message)
-    }
-    return TODAY.coordinator({ ...options, transport: { ...options.transport, send } })
-  }
-  const programs = [{ ...TODAY, coordinator }]
+  const programs = [losing((to) => to === deaf)]
   const options = { members: 1, learners: 2, lifetimeSeconds: 7_200, programs }
   const cluster = await Cluster.loggedIn(options)
   await cluster.runFor(60_000)
