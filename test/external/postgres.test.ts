@@ -40,6 +40,21 @@ function openFleetStore(url: string, prefix = "quorate"): FleetStore {
   return store
 }
 
+/**
+ * Stops the process that writes asynchronous commits to the disk, and returns its ID. It must be
+ * idle then, because during a write it holds a lock that every other commit needs.
+ */
+function stopWalWriter(own: PostgresServer): Promise<number> {
+  const query = "SELECT pid, wait_event FROM pg_stat_activity WHERE backend_type = 'walwriter'"
+  return vi.waitFor(async () => {
+    const pid = Number((await own.admin(query))[0]?.["pid"])
+    process.kill(pid, "SIGSTOP")
+    if ((await own.admin(query))[0]?.["wait_event"] === "WalWriterMain") return pid
+    process.kill(pid, "SIGCONT")
+    throw new Error("the WAL writer is busy")
+  })
+}
+
 describe("postgresFleetStore", () => {
   realStoreSuite(
     () => server,
@@ -51,10 +66,7 @@ test("PostgreSQL still has every acknowledged write after it was killed, even wi
   const own = await started({ settings: ["synchronous_commit=off"] })
   const store = openFleetStore(own.url)
   await store.read("a")
-  const query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'"
-  const pid = Number((await own.admin(query))[0]?.["pid"])
-  // Stops the process of PostgreSQL that writes lazy commits to the disk.
-  process.kill(pid, "SIGSTOP")
+  const pid = await stopWalWriter(own)
   const revision = (await store.swap("a", null, ONE, false)) ?? ""
   expect(await store.secure("a", revision)).toBe(true)
 
