@@ -9,6 +9,7 @@ import { systemClock } from "../../../src/io/machine/clock.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { PrimaryElection } from "../../../src/session/process/primary-election.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { FakeMember } from "../../io/machine/fake-member.ts"
 import { testDirectory } from "../../io/storage/directory.ts"
 
@@ -116,6 +117,21 @@ test("a member that asks while its session closes doesn't keep the lock", async 
   await election.coordinator.close()
 
   expect(rival.tryAcquire()).toBe(true)
+})
+
+test.runIf(isPosix)("a member that asks after Ctrl-Z doesn't keep the lock", async () => {
+  // With a handler of the application, the library doesn't suspend this process.
+  const handler = () => {}
+  process.on("SIGTSTP", handler)
+  onTestFinished(() => void process.off("SIGTSTP", handler))
+  const { seen } = await primaryAndRival()
+  seen.whileClosing = seen.rebuild
+
+  process.emit("SIGTSTP")
+
+  // The library removes its listener at the moment when it would suspend the process.
+  await expect.poll(() => process.listeners("SIGTSTP")).toEqual([handler])
+  expect(seen).toMatchObject({ builds: 1, rivalWon: true })
 })
 
 test("a member that can't be built again leaves the lock to other processes", async () => {
