@@ -1,7 +1,7 @@
 # Devices that share a login, each in a network of its own, joined by a bridge. All get new
 # addresses. HOW they come together again is `ticket`, with a new ticket of one, `search`, when they
 # look for each other at the same time, or `late`, when a third one looks after the first two have
-# found each other.
+# found each other. With `storage` they have a storage witness, and run `up` one after the other.
 #
 # usage: unshare --user --map-root-user --net --mount --pid --fork --kill-child --mount-proc \
 #   sh moved.sh HOW DIRECTORY COMMAND...
@@ -51,8 +51,10 @@ start() {
 }
 
 last=${names##* }
+# Whether another device is connected. A storage witness is no device.
 is_connected() {
-  on "$last" "$@" status --json | grep -q '"connected":true,[^}]*"self":false\|"self":false,[^}]*"connected":true'
+  on "$last" "$@" status --json | sed 's/{[^{}]*"name":"storage"[^{}]*}//' |
+    grep -q '"connected":true,[^}]*"self":false\|"self":false,[^}]*"connected":true'
 }
 
 # Sets $ticket. The invitation stays open in the background. A command substitution around this would
@@ -76,6 +78,10 @@ for name in ${names#laptop }; do
 done
 until is_connected "$@"; do sleep 0.3; done
 echo "the devices are connected"
+if [ "$how" = storage ]; then
+  git init --quiet --bare "$directory/witness.git"
+  for name in $names; do on "$name" "$@" witness "$directory/witness.git" > /dev/null; done
+fi
 
 for name in $names; do
   ended=$(cat "$directory/$name/tmp/pid")
@@ -90,6 +96,9 @@ rm "$directory/ticket"
 if [ "$how" = ticket ]; then
   invite "$@"
   on desk "$@" up "$ticket"
+elif [ "$how" = storage ]; then
+  for name in $names; do on "$name" "$@" up; done
+  until is_connected "$@"; do sleep 0.3; done
 else
   on laptop "$@" up > /dev/null 2>&1 &
   first=$!

@@ -17,6 +17,7 @@ test.runIf(hasNetworks).each([
   ["with a new ticket", "ticket", "the ticket tells where the other one is now"],
   ["on both at the same time", "search", "run `quorate up` there now, too"],
   ["on a third one a moment later", "late", "isn't connected. If it has moved to another network"],
+  ["with a storage witness doesn't wait, and", "storage", '"desk" isn\'t connected'],
 ])(
   "`up` %s brings devices together that have all moved",
   { tags: "full", timeout: 300_000 },

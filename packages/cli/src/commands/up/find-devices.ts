@@ -35,8 +35,9 @@ const LOOKING_MS = 30_000
 const PAUSE_MS = 1_500
 
 /**
- * Returns as soon as another device is found. If others are still missing, a process in the
- * background goes on, because `quorate up` may start there a moment later.
+ * Returns as soon as another device is found, or a storage witness gives this one a quorum. If
+ * devices are still missing, a process in the background goes on, because `quorate up` may start
+ * there a moment later.
  *
  * @param ticket from a device that this one knows. Null if the user gave none.
  * @param isBackground true in that process, which ends when all devices are found.
@@ -57,7 +58,10 @@ export async function findDevices(
     clusterId: saved.record.clusterId,
     lan: { answer: createMdnsResponder, ask: queryMdns },
   })
-  const isEnough = isBackground ? isConnectedToAll : isConnectedToOthers
+  // A user who gives a ticket wants to know whether that device was reached.
+  const isDoneHere = (status: ClusterStatus): boolean =>
+    isConnectedToOthers(status) || (ticket === null && hasQuorumWithStorage(status))
+  const isEnough = isBackground ? isConnectedToAll : isDoneHere
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
     if (ticket !== null) {
@@ -82,7 +86,8 @@ export async function findDevices(
       } finally {
         answering?.end()
       }
-      output.note(isEnough(session.status()) ? "found" : notFound(names, session.status()))
+      if (!isEnough(session.status())) output.note(notFound(names, session.status()))
+      else if (isConnectedToOthers(session.status())) output.note("found")
       for (const { id } of looked) near.remove(publicKeyFromMemberId(id))
     }
     if (isBackground) return
@@ -90,7 +95,7 @@ export async function findDevices(
     await waitForClusterState(session, signal, FIND_DEVICES_MS)
     if (await waitUntil(session, signal, PAUSE_MS, isConnectedToAll)) return
     spawnDetached(["up", "--background", "--profile", profile], "")
-    if (!isConnectedToOthers(session.status())) return
+    if (!isDoneHere(session.status())) return
     const names = namesOf(missingDevices(session.status()))
     output.note(
       `${names} isn't connected. If it has moved to another network, run \`quorate up\` there within ${LOOKING_MS / 1_000} s`,
@@ -132,8 +137,13 @@ const isConnectedToAll = (status: ClusterStatus): boolean =>
   status.members.length < 2 ? isAlone(status) : missingDevices(status).length === 0
 
 /** False for a device that was restored from a backup, because it may have forgotten the others. */
-const isAlone = ({ cause, members, restoredFrom }: ClusterStatus): boolean =>
-  members.length < 2 && cause !== "restored" && restoredFrom === undefined
+const isAlone = (status: ClusterStatus): boolean => status.members.length < 2 && !isRestored(status)
+
+const hasQuorumWithStorage = (status: ClusterStatus): boolean =>
+  status.quorum && status.storageWitness === "ok" && !isRestored(status)
+
+const isRestored = ({ cause, restoredFrom }: ClusterStatus): boolean =>
+  cause === "restored" || restoredFrom !== undefined
 
 function missingDevices({ members }: ClusterStatus): readonly MemberStatus[] {
   return members.filter(({ connected, id, self }) => !connected && !self && !isStorageWitness(id))
