@@ -3,6 +3,7 @@ import { createHash } from "node:crypto"
 import { expect, test } from "vitest"
 
 import { invitedText, memberMeant } from "../src/commands/repair/remove.ts"
+import { STORAGE_WITNESS_KEY } from "../../../src/core/refresh/state/member-id.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { fingerprint } from "../../../src/io/crypto/member-key.ts"
 import type { MemberStatus } from "../../../src/session/types.ts"
@@ -67,4 +68,11 @@ test("`remove` names the devices that the removed one had invited, and says how 
   expect(invitedText([left], false)).toEqual([
     expect.stringMatching(/^"desk" was invited .* quorate remove [\da-f-]{24}$/),
   ])
+})
+
+test("`remove` suggests removing the storage witness only if that was asked for and has failed", () => {
+  const storage = { id: `${STORAGE_WITNESS_KEY}.1`, name: "storage", removed: false }
+
+  expect(invitedText([storage], false)).toEqual([])
+  expect(invitedText([storage], true)).toEqual([expect.stringContaining("could not be removed")])
 })

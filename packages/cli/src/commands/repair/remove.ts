@@ -150,20 +150,27 @@ function tooFewToRemove(
 
 /**
  * Names the devices that the removed one had invited, because a thief can use a stolen device to
- * invite another.
+ * invite another. The log counts the storage witness among them, but it can't read tokens.
  */
 export function invitedText(
   invited: readonly InvitedMember[],
   wasToGo: boolean,
 ): readonly string[] {
-  const lines = invited.map(({ id, name, removed }) => {
+  const storage = invited.find(({ id }) => isStorageWitness(id))
+  const listed = invited.filter((one) => one !== storage || (wasToGo && !one.removed))
+  const lines = listed.map(({ id, name, removed }) => {
     if (removed)
       return `Removed ${quote(name)} (${shortOf(id)}) too: it was invited by that device.`
     const why = wasToGo ? "could not be removed now" : "was invited by that device, and stays"
     return `${quote(name)} ${why}; to remove it: quorate remove ${shortOf(id)}`
   })
-  return invited.some(({ removed }) => removed) ? [...lines, LET_IN_AGAIN] : lines
+  if (listed.some(({ removed }) => removed)) lines.push(LET_IN_AGAIN)
+  if (storage?.removed === true) lines.push(STORAGE_REMOVED)
+  return lines
 }
+
+const STORAGE_REMOVED =
+  "Removed the storage witness too: that device had added it. Revoke that device's key for the storage, then run: quorate witness URL"
 
 const LET_IN_AGAIN =
   "If one of them is yours, invite it again: quorate invite here, then quorate up there"
