@@ -43,6 +43,14 @@ test.each([
   expect(describeOutlook(closing(cause, from), CHINESE).closes).toMatch(/^如果此电脑现在关闭/)
 })
 
+test("a successor that may be off isn't said to take over now", () => {
+  const status = { ...closing(null), members: [MEMBERS[0], { ...MEMBERS[1], connected: false }] }
+
+  expect(describeOutlook(status, ENGLISH).closes).toBe(
+    "If this laptop closes now, desk still gets tokens whenever it is on.",
+  )
+})
+
 test("the status only mentions a power failure if others would carry on", () => {
   const { vanishes } = describeOutlook(closing(null), ENGLISH)
 

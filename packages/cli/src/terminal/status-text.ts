@@ -263,7 +263,7 @@ interface DevicesLook {
   readonly fingerprintOf?: (id: string) => string
 }
 
-const MAY = { full: "refresh", "owner-only": "use tokens", witness: "vote" } as const
+const RIGHTS = { full: "refresh", "owner-only": "use tokens", witness: "vote" } as const
 
 /** The table of `devices`. */
 export function devicesText(
@@ -289,7 +289,7 @@ export function devicesText(
     member.name,
     stateOf(member),
     ...(hasRoles ? [roleOf(member)] : []),
-    ...(isMixed ? [MAY[member.capability]] : []),
+    ...(isMixed ? [RIGHTS[member.capability]] : []),
     member.release ?? "-",
     ...(fingerprintOf === undefined ? [] : [fingerprintOf(member.id)]),
   ])
@@ -297,7 +297,7 @@ export function devicesText(
     "DEVICE",
     "STATE",
     ...(hasRoles ? ["ROLE"] : []),
-    ...(isMixed ? ["MAY"] : []),
+    ...(isMixed ? ["RIGHTS"] : []),
     "VERSION",
   ]
   const last = fingerprintOf === undefined ? [] : ["FINGERPRINT"]

@@ -213,7 +213,7 @@ test("`devices` shows what each device may do, if not all may do the same", () =
   ]
 
   expect(devicesText({ ...WELL, members }, DEVICES).split("\n")).toEqual([
-    "DEVICE  STATE        ROLE     MAY         VERSION  FINGERPRINT",
+    "DEVICE  STATE        ROLE     RIGHTS      VERSION  FINGERPRINT",
     "laptop  here         leader   refresh     -        7f05",
     "desk    connected    learner  vote        -        7f05",
     "tv      catching up  learner  use tokens  -        7f05",
