@@ -1,7 +1,8 @@
 /**
  * Measures a gateway: how soon its clients hear of a new token, how much memory a thousand of them
  * take, and how many tokens it serves in a second. The clients run in this process, the gateway and
- * the authorization server in processes of their own.
+ * the authorization server in processes of their own. That one process limits both servers, so the
+ * ratio of their speeds is an upper bound.
  */
 
 import { execFileSync, spawn } from "node:child_process"

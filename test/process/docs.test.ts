@@ -349,5 +349,5 @@ test("the README's commands are those of the tutorial", () => {
     transcriptOf(path).map(({ device, command }) => `${device}: ${command}`),
   )
 
-  expect(readme).toEqual([...tutorial.slice(0, 5), "laptop: token"])
+  expect(readme).toEqual(tutorial)
 })
