@@ -39,7 +39,7 @@ const EN = {
     whose: "{account} at {server}",
     nameless: "Login at {server}",
     successors: "If {self} closes now, {devices} takes over.",
-    absentSuccessors: "If {self} closes now, {devices} still gets tokens whenever it is on.",
+    absentSuccessors: "If {self} closes now, {devices} can continue with the storage witness.",
     later:
       "If {self} closes now, no device can take over until {time}. After that, {devices} takes over.",
     soon: "If {self} closes now, {devices} can't take over yet. Wait a moment.",
@@ -66,7 +66,7 @@ const ZH: OutlookTexts = {
     whose: "{account}（{server}）",
     nameless: "{server} 上的登录",
     successors: "如果{self}现在关闭，{devices} 会接手。",
-    absentSuccessors: "如果{self}现在关闭，{devices} 只要开机就仍能获取令牌。",
+    absentSuccessors: "如果{self}现在关闭，{devices} 可以借助存储见证节点继续。",
     later: "如果{self}现在关闭，还没有设备会接手。{time} 以后 {devices} 会接手。",
     soon: "如果{self}现在关闭，{devices} 还不能接手，但很快就可以。",
     noSuccessor: "如果{self}现在关闭，没有设备会接手",
@@ -125,11 +125,11 @@ export function describeOutlook(
   // If no device carries on anyway, a power failure changes nothing.
   const atRisk = successors.length === 0 ? [] : irreplaceable
   // With a storage witness, a successor needn't be connected.
-  const areAbsent = !successors.some((id) => candidates.includes(id))
+  const isAnyAbsent = successors.some((id) => !candidates.includes(id))
   return {
     closes:
       cause === null
-        ? fill(areAbsent ? sentences.absentSuccessors : sentences.successors, successors)
+        ? fill(isAnyAbsent ? sentences.absentSuccessors : sentences.successors, successors)
         : fill(sentenceOf(cause, from !== null, { causes, sentences }), candidates),
     vanishes: atRisk.length === 0 ? null : fill(sentences.vanishes, atRisk),
   }

@@ -47,7 +47,7 @@ test("a successor that may be off isn't said to take over now", () => {
   const status = { ...closing(null), members: [MEMBERS[0], { ...MEMBERS[1], connected: false }] }
 
   expect(describeOutlook(status, ENGLISH).closes).toBe(
-    "If this laptop closes now, desk still gets tokens whenever it is on.",
+    "If this laptop closes now, desk can continue with the storage witness.",
   )
 })
 

@@ -35,5 +35,6 @@ test.runIf(hasNetworks).each([
       /^the devices are connected\nthe devices have moved\n[^]*the devices have found each other\n$/,
     )
     expect(stderr).toContain(says)
+    expect(stderr).not.toContain("no response from")
   },
 )

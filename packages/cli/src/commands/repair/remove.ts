@@ -14,7 +14,7 @@ import {
 import { shellWord } from "#base/typed"
 import { cliPrefixForProfile, gatewayClientsFolder, listClientsWithSecret } from "#gateway/clients"
 import { fingerprint, isStorageWitness, publicKeyFromMemberId } from "#admin/members"
-import type { ClusterStatus, InvitedMember, MemberStatus, Session } from "#api/types"
+import type { ClusterStatus, InvitedMember, MemberStatus, Removal, Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { canAsk, runWithConfirmation, isUnattended } from "../../terminal/confirm.ts"
@@ -76,10 +76,11 @@ export async function remove(
       const keep = kept.map((device) => memberMeant(device, before.members).id)
       agreeToLeave(member.id, before, agree)
       const expiresAtMs = before.expiresAt
+      const hadStorage = before.members.some(({ id }) => isStorageWitness(id))
       if (compromised) {
         const removal = await removeStolen(session, member, { keep, yes }, context)
         const unended = pendingRevocationText(session.status())
-        return { ...member, ...removal, expiresAtMs, unended }
+        return { ...member, ...removal, hadStorage, expiresAtMs, unended }
       }
       if (!(await waitUntil(session, signal, FIND_DEVICES_MS, ({ quorum }) => quorum)))
         throw tooFewToRemove(member, session.status())
@@ -87,15 +88,29 @@ export async function remove(
       if (isStorageWitness(member.id)) {
         // It had no token. The command stays while the votes move, which takes several writes.
         await waitUntil(session, signal, VOTES_MS, hasOddVoters)
-        return { ...member, ...removal, expiresAtMs: null, unended: null }
+        return { ...member, ...removal, hadStorage, expiresAtMs: null, unended: null }
       }
       // A member that was refreshing may have used the refresh token. Using it a second time could
       // revoke the grant, so the refresh is left to the next caller that needs a token.
       if (before.holder !== member.id && !(await waitForReplacement(session, before, context)))
         output.note(notReplacedText(member.name, session.status()))
-      return { ...member, ...removal, expiresAtMs, unended: null }
+      return { ...member, ...removal, hadStorage, expiresAtMs, unended: null }
     }),
   )
+  return printRemoval(context, done, compromised)
+}
+
+interface RemovedMember extends MemberStatus, Removal {
+  /** True if the cluster had a storage witness before the removal. */
+  readonly hadStorage: boolean
+  /** When the access token that the member may have expires. */
+  readonly expiresAtMs: number | null
+  /** Describes a pending revocation. */
+  readonly unended: string | null
+}
+
+/** @returns the result of {@link remove}. */
+function printRemoval({ output }: Context, done: RemovedMember, compromised: boolean): boolean {
   const { capability, expiresAtMs, id, invited = [], name, revoked, unended } = done
   const text = [
     `Removed ${quote(name)} (${shortOf(id)}).`,
@@ -120,6 +135,7 @@ export async function remove(
       ...text,
       revoked ? REVOKED : unended === null ? NOT_REVOKED : `${capitalized(unended)}.`,
       capability === "full" && STOLEN_STANDBY,
+      capability === "full" && done.hadStorage && REVOKE_STORAGE_KEY,
       accessTokenText(expiresAtMs),
       !(canAsk(output) && isDone) && LOG_IN,
     ]),
@@ -170,7 +186,9 @@ export function invitedText(
 }
 
 const STORAGE_REMOVED =
-  "Removed the storage witness too: that device had added it. Revoke that device's key for the storage, then run: quorate witness URL"
+  "Removed the storage witness too: that device had added it. To add it again, run on each device: quorate witness URL"
+const REVOKE_STORAGE_KEY =
+  "That device may have a key for the storage witness: revoke it at the git host or bucket."
 
 const LET_IN_AGAIN =
   "If one of them is yours, invite it again: quorate invite here, then quorate up there"

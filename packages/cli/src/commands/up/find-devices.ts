@@ -28,6 +28,8 @@ import { quotedNames } from "#base/errors"
 
 /** How long to look, in ms. This is long enough to type the command on the other device. */
 const LOOKING_MS = 30_000
+/** The background process looks for longer, because the other device's search takes time to start. */
+const BACKGROUND_MS = LOOKING_MS + 10_000
 /**
  * The pause between two searches, in ms. The member needs a moment to try the addresses that were
  * found.
@@ -77,7 +79,7 @@ export async function findDevices(
       const answering = near.answer(saved.identity.memberKey, () =>
         reachableAddresses(listen).map(multiaddrOf),
       )
-      const endsAtMs = performance.now() + LOOKING_MS
+      const endsAtMs = performance.now() + (isBackground ? BACKGROUND_MS : LOOKING_MS)
       try {
         while (performance.now() < endsAtMs && !isEnough(session.status())) {
           await lookOnce(session, missingDevices(session.status()), near)
