@@ -56,6 +56,26 @@ test("two members that are removed at the same time are both out, and the others
   expect(cluster.status(2).members).toHaveLength(3)
 })
 
+test("a member that has just started removes a device whose admission it hasn't applied yet", async () => {
+  const cluster = await Cluster.loggedIn()
+  // The admission must follow the snapshot of the login.
+  await cluster.runFor(1_000)
+  const { id } = cluster.member(await cluster.admit(0))
+  await cluster.runFor(15_000)
+  cluster.member(0).crash()
+  cluster.member(0).start()
+  const listed = () => cluster.status(0).members.map((one) => one.id)
+  expect(listed()).toContain(id)
+
+  // No time passes, so this is rejected without a quorum.
+  await expect(cluster.at(0).remove("nobody", false)).rejects.toMatchObject({
+    code: "NOT_A_MEMBER",
+  })
+  await cluster.finish(cluster.at(0).remove(id, false))
+
+  expect(listed()).not.toContain(id)
+})
+
 test("after a revocation every member asks for a new login", async () => {
   const cluster = await Cluster.loggedIn()
 
