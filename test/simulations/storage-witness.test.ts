@@ -33,22 +33,6 @@ describe("two devices that never meet", () => {
     },
   )
 
-  test("a device can remove a new witness as soon as it knows a leader", async () => {
-    const apart = await Apart.paired({ isConfigured: false })
-    const { desk, home, storage } = apart
-    storage.isConfigured = () => true
-    // The admission then follows the snapshot that the desk takes at its start.
-    storage.callMs = 500
-    await apart.open(desk)
-    apart.off(desk)
-    await apart.on(desk)
-    while (desk.status().leader === null || !desk.status().quorum) await home.world.step()
-
-    await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
-
-    expect(apart.witnessOf(desk)).toBe("none")
-  })
-
   test("an idle device doesn't call the storage", async () => {
     const apart = await Apart.paired()
     await apart.open(apart.laptop)

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest"
 
 import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Apart } from "../../simulations/storage-household.ts"
 
 test("after a removal the other members have a new pair that the removed member cannot open", async () => {
   const cluster = await Cluster.loggedIn()
@@ -74,6 +75,22 @@ test("a member that has just started removes a device whose admission it hasn't 
   await cluster.finish(cluster.at(0).remove(id, false))
 
   expect(listed()).not.toContain(id)
+})
+
+test("a device can remove a new storage witness as soon as it knows a leader", async () => {
+  const apart = await Apart.paired({ isConfigured: false })
+  const { desk, home, storage } = apart
+  storage.isConfigured = () => true
+  // The admission then follows the snapshot that the desk takes at its start.
+  storage.callMs = 500
+  await apart.open(desk)
+  apart.off(desk)
+  await apart.on(desk)
+  while (desk.status().leader === null || !desk.status().quorum) await home.world.step()
+
+  await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+
+  expect(apart.witnessOf(desk)).toBe("none")
 })
 
 test("after a revocation every member asks for a new login", async () => {
