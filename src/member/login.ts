@@ -126,7 +126,7 @@ export class LoginCommands {
     const knownToken = this.#tokenOfKnownLogin(login, lineage)
     if (knownToken !== null) return knownToken
     // This member may have heard of a logout before it has the log up to there.
-    if (this.#isLogoutPending()) await this.#proposals.until(() => !this.#isLogoutPending())
+    if (this.isLogoutPending) await this.#proposals.until(() => !this.isLogoutPending)
     if (isCancelled()) throw loggedOutMeanwhile()
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
     const pair = this.#firstPair(login, refreshToken, lineage, epoch)
@@ -252,7 +252,8 @@ export class LoginCommands {
     return this.#withheldEpoch !== Infinity
   }
 
-  #isLogoutPending(): boolean {
+  /** True if this member has to get a logout into the log. */
+  get isLogoutPending(): boolean {
     return this.isLoggedOut() || !this.isLogoutOrdered
   }
 
@@ -373,7 +374,7 @@ export class LoginCommands {
    * place in the log still orders the logout.
    */
   progress(quorum: boolean): void {
-    if (!quorum || this.#isProposingLogout || !this.#isLogoutPending()) return
+    if (!quorum || this.#isProposingLogout || !this.isLogoutPending) return
     const member = findMemberById(this.#stateMachine.state, this.#options.self)
     // The log ignores the logout of a member that may not refresh, so its entry only serves to
     // order the logout. That member may not have known its rights when its user logged out.

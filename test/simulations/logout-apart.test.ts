@@ -1,7 +1,8 @@
-// A logout on a device that has missed a login, which only the storage witness knows of.
+// Logouts on a device that reaches the other one only through the storage witness.
 
 import { expect, test } from "vitest"
 
+import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { Apart } from "./storage-household.ts"
 
 /** The laptop is open, and doesn't know that the desk has logged in again and is off now. */
@@ -26,6 +27,23 @@ test.each(["logout", "revoke"] as const)("`%s` ends that login too", async (comm
   expect(await apart.getsToken(laptop)).toBe(false)
   apart.off(laptop)
   await apart.open(desk)
+  expect(await apart.getsToken(desk)).toBe(false)
+  expect(desk.status().cause).toBe("logged_out")
+})
+
+test("a logout during an outage of the storage reaches it afterwards", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop, storage } = apart
+  await apart.open(laptop)
+  storage.fault = () => "request lost"
+  await apart.run(laptop, "logout", {})
+  await home.runFor(600_000)
+
+  storage.fault = () => null
+  await home.runFor(HOUR_MS)
+  apart.off(laptop)
+  await apart.open(desk)
+
   expect(await apart.getsToken(desk)).toBe(false)
   expect(desk.status().cause).toBe("logged_out")
 })
