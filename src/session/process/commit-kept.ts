@@ -38,7 +38,7 @@ export async function commitKept(
   // The profile of a standby login is encrypted with its parent's key.
   const known = parent === null ? null : await openKey(profileDirectory(parent), { key })
   const options = { profile: path, cluster: { members }, key }
-  const session = await openSession(options, false, Infinity, true, null, known)
+  const session = await openSession(options, { key: known })
   const journal = sqliteJournal(courierDb)
   try {
     const fromMs = performance.now()

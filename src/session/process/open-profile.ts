@@ -2,7 +2,7 @@
  * Opens a profile, either as its primary process or as an IPC client of that process. Decides what
  * to load, and when.
  *
- * `host.ts` is imported late, because it brings the schemas (zod) and all parts of a member. Most
+ * `primary.ts` is imported late, because it brings the schemas (zod) and all parts of a member. Most
  * processes of a profile are IPC clients, often commands that run for 200 ms, and never need it.
  * The successors of a primary process load it in advance. If they loaded it after the primary's
  * death, that would take ten times as long as everything else in a takeover.
@@ -61,30 +61,37 @@ import { restorePolicyForOldReleases } from "../compat/old-releases.ts"
 
 export { hostLock, setUp } from "../profile/profile.ts"
 
-/**
- * See `session/open.ts`.
- *
- * @param isShortLived true if this process exits before a device could use a ticket that was handed
- *   to it.
- * @param patienceMs the longest wait for a primary process that doesn't respond.
- * @param isLogged false for a warm-up, because its login isn't real.
- * @param refreshes true if the caller has no valid token and will ask for one at once.
- *   @defaultValue whether the stored token has expired
- * @param known the profile's key, if the caller has opened it.
- */
+/** What quorate's own programs can choose beyond the options of an application. */
+export interface OpeningChoices {
+  /**
+   * True if this process exits before a device could use a ticket that was handed to it.
+   *
+   * @defaultValue false
+   */
+  readonly isShortLived?: boolean | undefined
+  /** The longest wait for a primary process that doesn't respond. @defaultValue Infinity */
+  readonly patienceMs?: number | undefined
+  /** False for a warm-up, because its login isn't real. @defaultValue true */
+  readonly isLogged?: boolean | undefined
+  /**
+   * True if the caller has no valid token and will ask for one at once.
+   *
+   * @defaultValue whether the stored token has expired
+   */
+  readonly refreshes?: boolean | null | undefined
+  /** The profile's key, if the caller has opened it. */
+  readonly key?: AtRestCipher | null | undefined
+}
+
+/** See `session/open.ts`. */
 export async function openSession(
   options: SessionOptions,
-  isShortLived = false,
-  patienceMs: number = Infinity,
-  isLogged = true,
-  refreshes: boolean | null = null,
-  known: AtRestCipher | null = null,
+  choices: OpeningChoices = {},
 ): Promise<Session> {
   const profile = checkProfileOption(options)
   const about = keyOptions(options)
   about.signal?.throwIfAborted()
-  const wanted = { options, isShortLived, patienceMs, isLogged, refreshes, known }
-  const opening = open(profile, about, wanted)
+  const opening = open(profile, about, options, choices)
   if (about.signal === undefined) return opening
   try {
     return await raceWithAbort(opening, about.signal)
@@ -95,26 +102,19 @@ export async function openSession(
   }
 }
 
-interface Opening {
-  readonly options: SessionOptions
-  readonly isShortLived: boolean
-  readonly patienceMs: number
-  readonly isLogged: boolean
-  readonly refreshes: boolean | null
-  readonly known: AtRestCipher | null
-}
-
 async function open(
   profile: string,
   about: KeyOptions,
-  { isLogged, isShortLived, known, options, patienceMs, refreshes }: Opening,
+  options: SessionOptions,
+  choices: OpeningChoices,
 ): Promise<Session> {
+  const { isLogged = true, isShortLived = false, patienceMs = Infinity, refreshes = null } = choices
   const origins = parseOriginsOption(options)
   const directory = openProfileDirectory(profile)
   const log = isLogged ? openLog(parseLogOption(options)) : null
   // Keep the key, because the keychain may be locked the next time that this process becomes the
   // primary.
-  let key = known
+  let key = choices.key ?? null
   const keyOf = async (create: boolean): Promise<AtRestCipher> =>
     (key ??= create ? await openOrCreateKey(directory, about) : await openKey(directory, about))
   const joining = { directory, options, keyOf, isShortLived, patienceMs, refreshes, log }
@@ -170,8 +170,10 @@ async function open(
   }
 }
 
-interface Joining
-  extends Omit<PrimaryOptions, "reopen">, Pick<Opening, "patienceMs" | "refreshes"> {}
+interface Joining extends Omit<PrimaryOptions, "reopen"> {
+  readonly patienceMs: number
+  readonly refreshes: boolean | null
+}
 
 function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): PrimaryElection {
   const { directory, isShortLived, keyOf, log } = becomingPrimary

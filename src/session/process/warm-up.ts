@@ -59,7 +59,7 @@ async function loadPrimaryCode(): Promise<void> {
 }
 
 const openUnlogged = (options: SessionOptions): Promise<Session> =>
-  openSession(options, true, Infinity, false)
+  openSession(options, { isShortLived: true, isLogged: false })
 
 /** Leaves no timer, file or packet behind. */
 export async function warmUp(): Promise<void> {

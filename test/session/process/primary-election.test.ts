@@ -85,7 +85,7 @@ test.runIf(isPosix)(
     // response.
     const patient = connectToPrimary(place.socket, 3_000).then(() => "patient")
     const work = async (): Promise<string> => {
-      const brief = await openSession({ profile }, true, 100)
+      const brief = await openSession({ profile }, { isShortLived: true, patienceMs: 100 })
       const forced = brief.getToken({ mode: "force", timeoutMs: 100 })
       await expect(forced).rejects.toMatchObject({ code: "TIMEOUT" })
       expect(brief.peekToken().generation).toBe(1)

@@ -93,7 +93,7 @@ function classifySuccess(answer: Answer, isCorrect: boolean): Outcome {
     return classifyRefusal(answer)
   }
   if (hasToken(fields)) {
-    return granted(fields, isWhole, isCorrect, exchange)
+    return granted(fields, exchange, { isWhole, isCorrect })
   }
   if (findError(text, response.headers) !== null) return classifyRefusal(answer)
   if (isMarkup(answer)) return { type: "in-doubt", spent: false, cause: "captive_portal" }
@@ -102,14 +102,13 @@ function classifySuccess(answer: Answer, isCorrect: boolean): Outcome {
 
 function granted(
   fields: JsonObject,
-  whole: boolean,
-  isCorrect: boolean,
   exchange: Exchange,
+  { isCorrect, isWhole }: { readonly isCorrect: boolean; readonly isWhole: boolean },
 ): Outcome {
   const nowMs = serverNowMs(exchange.response?.headers ?? [], exchange.startedAtMs)
   const { tokens, hasAccessToken } = readTokens(fields, nowMs)
   // The rest of the text may have contained a new refresh token.
-  if (tokens.refreshToken === null && (!whole || !hasAccessToken)) {
+  if (tokens.refreshToken === null && (!isWhole || !hasAccessToken)) {
     return { type: "in-doubt", spent: true, cause: lossCode(exchange, "?", fields) }
   }
   // Anything else that is too long is left out when the pair is prepared for the log
@@ -118,7 +117,7 @@ function granted(
     return { type: "in-doubt", spent: true, cause: "refresh_token_too_long" }
   }
   // An ID token that wasn't checked doesn't prove which account it is.
-  const isChecked = isCorrect && whole
+  const isChecked = isCorrect && isWhole
   const subject = isChecked ? tokens.subject : null
   // If a new token has already expired, the server has made a mistake, so the lifetime counts as
   // unknown.

@@ -187,6 +187,8 @@ export interface RefreshNeed extends Omit<Demand, "target"> {
   readonly untilMs: number
 }
 
+type WantedPair = TokenVersion & { readonly force?: boolean; readonly isForOther?: boolean }
+
 export class RefreshNeeds {
   readonly #schedule: Schedule
   #need: RefreshNeed | null = null
@@ -221,7 +223,7 @@ export class RefreshNeeds {
    * Called when a caller needs a newer pair than the one that is named. `force` means that the user
    * insists.
    */
-  want({ epoch, generation }: TokenVersion, force: boolean, isForOther = false): void {
+  want({ epoch, force = false, generation, isForOther = false }: WantedPair): void {
     const insists = force || this.#need?.force === true
     const isForFirst = !isForOther || (this.#need !== null && !this.#need.isForOther)
     const need = { epoch, generation, force: insists, untilMs: Infinity }

@@ -44,7 +44,7 @@ export class Takeover {
       if (tried !== null) this.#previous = "sent"
       return output.add({ type: "spend-offline", pair: tried ?? pair, consent: true })
     }
-    needs.want(pair, true)
+    needs.want({ ...pair, force: true })
     consent.given(at)
     if (own.allow()) return
     if (leader === null) offline.allow()

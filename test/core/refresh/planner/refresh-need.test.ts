@@ -32,8 +32,8 @@ test("a caller's demand does not expire, and stays forced", () => {
   const { demand, old, plan } = idle()
   plan(0)
 
-  demand.want(old, true)
-  demand.want(old, false)
+  demand.want({ ...old, force: true })
+  demand.want(old)
 
   expect(plan(DAY)).toBe(Infinity)
   expect(demand.need).toEqual({ epoch: 1, generation: 3, force: true, untilMs: Infinity })
@@ -41,7 +41,7 @@ test("a caller's demand does not expire, and stays forced", () => {
 
 test("a caller's demand follows the log back to an older pair, and ends with a newer pair or the login", () => {
   const { demand, old } = idle()
-  demand.want(old, false)
+  demand.want(old)
 
   demand.newestPairChanged(null)
   expect(demand.need?.generation).toBe(3)
@@ -49,7 +49,7 @@ test("a caller's demand follows the log back to an older pair, and ends with a n
   expect(demand.need?.generation).toBe(2)
   demand.newestPairChanged(pair(3))
   expect(demand.need).toBe(null)
-  demand.want(old, false)
+  demand.want(old)
   demand.currentPairChanged(pair(1, { epoch: 1 }))
   expect(demand.need?.epoch).toBe(1)
   demand.currentPairChanged(null)
