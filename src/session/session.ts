@@ -31,6 +31,7 @@ import type { ServedInvitation } from "./device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import { obtainIdToken } from "./id-token.ts"
+import type { LoginRequests } from "./login/authorize.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
 import { hasStoredLogin } from "./login/stored-login.ts"
 import { parseGivenTokens } from "./login/given-tokens.ts"
@@ -102,6 +103,8 @@ export interface SessionDependencies {
     FallbackCoordinator,
     "createStandby" | "standbyTemplate" | "verifyStandby" | "wasSharedLoginRejected"
   >
+  /** Replaces the HTTP requests of the shared login, in the simulator. */
+  readonly loginRequests?: LoginRequests
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */
@@ -267,7 +270,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   /** Asks the user to log in. */
   async #logIn(options: LoginOptions, keepAccessToken?: KeepAccessToken): Promise<CurrentToken> {
-    const { coordinator, invite, provider, sharedSecret } = this.#parts
+    const { coordinator, invite, loginRequests, provider, sharedSecret } = this.#parts
     if (invite === undefined) {
       throw usageError(
         "USAGE",
@@ -282,6 +285,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       inbox: this.#inbox,
       queue: this.#answers,
       keepAccessToken,
+      loginRequests,
       refuse: () => this.#refuseRemoved(),
       store: (login, policy) => this.#store(login, policy),
     })

@@ -3,6 +3,9 @@
 import { setTimeout as pause } from "node:timers/promises"
 
 import { isStorageWitness } from "../core/refresh/state/member-id.ts"
+import type { Coordinator } from "../core/ports/coordinator.ts"
+import { systemClock } from "../io/machine/clock.ts"
+import { keepAliveDuring, raceWithAbort } from "./keep-alive.ts"
 import type { SavedCluster } from "./profile/inspect.ts"
 import type { ClusterStatus, Joiner, Session } from "./types.ts"
 
@@ -20,15 +23,17 @@ const STAYING_MS = 1_000
  * @throws the signal's reason.
  */
 export async function waitUntil(
-  session: Pick<Session, "status">,
+  session: Pick<Coordinator, "clock" | "status">,
   signal: AbortSignal,
   withinMs: number,
   holds: (status: ClusterStatus) => boolean,
 ): Promise<boolean> {
-  const endsAtMs = performance.now() + withinMs
+  const { clock = systemClock } = session
+  const endsAtMs = clock.nowMs() + withinMs
   while (!holds(session.status())) {
-    if (performance.now() >= endsAtMs) return false
-    await pause(LOOK_MS, undefined, { signal })
+    if (clock.nowMs() >= endsAtMs) return false
+    const look = new Promise<void>((wake) => clock.timer(clock.nowMs() + LOOK_MS, wake))
+    await keepAliveDuring(raceWithAbort(look, signal))
   }
   return true
 }

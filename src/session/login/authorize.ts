@@ -17,6 +17,7 @@ import { checkParameters } from "../../io/oauth/login/browser.ts"
 import {
   type LoginResponse,
   type LoginServer,
+  resolveLoginServer,
   withClientAndDpopKeys,
 } from "../../io/oauth/login/login.ts"
 import { loopbackRedirect } from "../../io/oauth/login/loopback-redirect.ts"
@@ -55,7 +56,21 @@ export interface LoginPlan {
   readonly revokesUnused: boolean
 }
 
+/** How a login reaches the user and the authorization server. */
+export interface LoginRequests {
+  readonly resolveLoginServer: typeof resolveLoginServer
+  readonly runInteractiveLogin: typeof runInteractiveLogin
+  readonly revoke: typeof revoke
+}
+
+const OVER_HTTP: LoginRequests = { resolveLoginServer, runInteractiveLogin, revoke }
+
+export function requestsOf({ loginRequests = OVER_HTTP }: AttemptDependencies): LoginRequests {
+  return loginRequests
+}
+
 export interface AttemptDependencies {
+  readonly loginRequests?: LoginRequests | undefined
   readonly coordinator: Pick<Coordinator, "resume" | "status" | "subscribe" | "token">
   readonly inbox: RedirectInbox
   readonly queue: AnswerQueue
@@ -128,7 +143,7 @@ class LoginAttempt {
     let leaveQueue = (): void => {}
     const hasLeft = new Promise<void>((resolve) => (leaveQueue = resolve))
     const { asks, parameters } = this.#plan
-    const answered = runInteractiveLogin(
+    const answered = requestsOf(this.#dependencies).runInteractiveLogin(
       at,
       this.#redirect,
       { ...options, ...asks, parameters },
@@ -209,7 +224,11 @@ class LoginAttempt {
     const parsed = readTokenImport(JSON.parse(text), true)
     const { asks, provider, revokesUnused } = this.#plan
     if (parsed.ok && revokesUnused)
-      await revoke(provider, parsed.value.tokens.refreshToken, asks.terms)
+      await requestsOf(this.#dependencies).revoke(
+        provider,
+        parsed.value.tokens.refreshToken,
+        asks.terms,
+      )
   }
 
   async #showEnd(how: LoginEnd): Promise<void> {

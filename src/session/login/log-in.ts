@@ -11,7 +11,7 @@ import { scopeIncludingTargets } from "../../core/oauth/targets.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
-import { type LoginServer, resolveLoginServer } from "../../io/oauth/login/login.ts"
+import type { LoginServer } from "../../io/oauth/login/login.ts"
 import { newSigningKey } from "../../io/oauth/proofs.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
@@ -26,7 +26,7 @@ import {
 import { loginNotCommitted } from "../token-errors.ts"
 import type { LoginOptions } from "../types.ts"
 import { requestedAccess, assertTargetsSupported } from "./given-tokens.ts"
-import { type AttemptDependencies, authorize } from "./authorize.ts"
+import { type AttemptDependencies, authorize, requestsOf } from "./authorize.ts"
 import { isReady, waitUntil } from "../wait-for-status.ts"
 
 export interface LogInDependencies extends AttemptDependencies {
@@ -68,7 +68,7 @@ export async function logIn(
     dependencies.refuse()
     throwIfForbiddenHere("log in", coordinator.status().members)
     const provider = dependencies.provider()
-    const found = await serverOf(provider, ended)
+    const found = await serverOf(dependencies, provider, ended)
     await endEarlierLogin(coordinator, ended)
     const asks = requestedAccess({ ...withOwnScope(options, provider), targets: options.targets })
     assertTargetsSupported(found.known, asks)
@@ -105,7 +105,7 @@ export async function logInStandby(
     const shared = await fallback.standbyTemplate()
     const { provider, request, target, targets, terms: loginParameters } = shared
     assertSecondLoginAllowed(serverOfSettings(provider.settings))
-    const found = await serverOf(provider, ended)
+    const found = await serverOf(dependencies, provider, ended)
     if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
     const ownParameters = loginParameters && {
@@ -130,7 +130,12 @@ export async function logInStandby(
   return dependencies.coordinator.token() ?? token
 }
 
-function serverOf(provider: KnownProvider, ended: AbortSignal): Promise<LoginServer> {
+function serverOf(
+  dependencies: AttemptDependencies,
+  provider: KnownProvider,
+  ended: AbortSignal,
+): Promise<LoginServer> {
+  const { resolveLoginServer } = requestsOf(dependencies)
   return resolveLoginServer(provider.settings, provider.clientSecret, ended, provider.endpoints)
 }
 

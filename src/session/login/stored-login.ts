@@ -2,6 +2,7 @@
 
 import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/status/fail-fast.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
+import { systemClock } from "../../io/machine/clock.ts"
 import { quorumNotFound, timedOut } from "../token-errors.ts"
 import { waitUntil } from "../wait-for-status.ts"
 
@@ -24,9 +25,10 @@ export async function hasStoredLogin(
 ): Promise<boolean> {
   const hasLogin = (status: ClusterStatus): boolean =>
     coordinator.token() !== null || (isWitness(status) && status.epoch > 0)
-  const searchEndsMs = performance.now() + QUORUM_SEARCH_MS
+  const { clock = systemClock } = coordinator
+  const searchEndsMs = clock.nowMs() + QUORUM_SEARCH_MS
   const isCutOff = (status: ClusterStatus): boolean =>
-    performance.now() >= searchEndsMs && lacksVoters(status)
+    clock.nowMs() >= searchEndsMs && lacksVoters(status)
   const isDecided = (status: ClusterStatus): boolean =>
     status.stage === "relogin" ||
     (hasLogin(status) && (!wasRejected || status.ifClosed !== undefined)) ||

@@ -13,6 +13,7 @@ import { sessionClosed } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { Demand } from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import type {
   CommandReturnValue,
   CommandArgument,
@@ -47,6 +48,7 @@ interface Update {
 }
 
 export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements Coordinator {
+  readonly clock: Clock
   readonly #options: StandbyOptions
   readonly #standby: StandbyLogin
   readonly #selector: Selector
@@ -66,6 +68,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 
   constructor(options: StandbyOptions) {
     super()
+    this.clock = options.clock
     this.#options = options
     this.#standby = new StandbyLogin(options, (event) => this.#standbyChanged(event))
     this.#selector = new Selector(options)
