@@ -19,7 +19,6 @@ import type { BlobStore } from "../core/ports/storage.ts"
 import type { SendExchange } from "../core/ports/token-endpoint.ts"
 import type { MessageSender } from "../core/ports/transport.ts"
 import type { ProposalEnd } from "../core/raft/types.ts"
-import type { Fallback } from "../core/refresh/planner/may-send.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../core/refresh/planner/types.ts"
 import type { QueueRank } from "../core/refresh/planner/schedule.ts"
@@ -100,7 +99,6 @@ export interface LoginRunnerOptions {
   readonly send: SendExchange
 
   // What may forbid a refresh. See `refresh/send-gate.ts`.
-  readonly fallback: Fallback
   readonly hasStandby: () => boolean
   readonly peerCheck: PeerKnowledge
   readonly oldDisk: RestoredDisk
@@ -235,10 +233,10 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   }
 
   #sendGate(): SendGate {
-    const { fallback, hasStandby, log, oldDisk, owner, peerCheck, planner } = this.#options
+    const { hasStandby, log, oldDisk, owner, peerCheck, planner } = this.#options
     const { server, stateMachine, worker } = this.#options
     return {
-      fallback,
+      fallback: planner.refreshPolicy.fallback,
       hasLeader: () => planner.hasLeader,
       hasStandby,
       isLoggedOut: () => this.commands.isLoggedOut(),

@@ -8,7 +8,7 @@ import { expiryDateMs } from "../core/base/expiry.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
 import { withCorrectedIssueDate } from "../core/refresh/issue-date.ts"
-import type { Fallback } from "../core/refresh/planner/may-send.ts"
+import type { RefreshPolicy } from "../core/refresh/planner/refresh-policy.ts"
 import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
@@ -50,8 +50,7 @@ import type { RunState, StorageWitnessLink } from "./types.ts"
 export interface StatusReportOptions {
   readonly addressBook: AddressBook
   readonly clock: Clock
-  readonly fallback: Fallback
-  readonly lastResort: LastResort
+  readonly refreshPolicy: RefreshPolicy
   readonly peers: Peers
   readonly runner: RaftRunner
   readonly self: MemberId
@@ -227,7 +226,8 @@ export class StatusReport {
 
   /** Everything that the stage depends on. */
   stageInput(): StageInput {
-    const { fallback, lastResort, membership, replicatedLog, run, self } = this.#options
+    const { membership, refreshPolicy, replicatedLog, run, self } = this.#options
+    const { fallback, lastResort } = refreshPolicy
     const { peers, runner, stateMachine } = this.#options
     const { rejoin, trust } = membership
     const { term } = runner.status
@@ -255,7 +255,8 @@ export class StatusReport {
   }
 
   #view(): LoginView {
-    const { lastResort, login, peers, runner, self, server, stateMachine } = this.#options
+    const { login, peers, refreshPolicy, runner, self, server, stateMachine } = this.#options
+    const { lastResort } = refreshPolicy
     const { planner } = login.loginRunner
     const holder = stateMachine.state.lock?.holder ?? self
     const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
@@ -305,7 +306,7 @@ export class StatusReport {
    * progress, or if it depends on another member or the user.
    */
   #nextMs(view: LoginView): number | null {
-    const { lastResort, run, runner, stateMachine } = this.#options
+    const { refreshPolicy, run, runner, stateMachine } = this.#options
     const { planner } = view
     const { needsRefresh, nextWakeAt } = planner
     const wanted = needsRefresh || stateMachine.state.failures > 0
@@ -314,7 +315,7 @@ export class StatusReport {
     const electionMs = runner.status.leader === null ? runner.wakeAt : null
     if (stateMachine.state.lock?.doubt == null)
       return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
-    return electionMs ?? inDoubtResendAtMs(view, this.#isThere, lastResort)
+    return electionMs ?? inDoubtResendAtMs(view, this.#isThere, refreshPolicy.lastResort)
   }
 }
 

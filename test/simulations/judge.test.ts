@@ -121,9 +121,13 @@ describe("the judge's rules", () => {
 
 type Bug = (options: ClusterCoordinatorOptions) => Partial<ClusterCoordinatorOptions>
 
+const withPolicy =
+  (changed: Partial<ClusterCoordinatorOptions["refreshPolicy"]>): Bug =>
+  ({ refreshPolicy }) => ({ refreshPolicy: { ...refreshPolicy, ...changed } })
+
 const BUGS: readonly (readonly [rule: number, what: string, bug: Bug])[] = [
-  [1, "a member without a quorum refreshes without consent", () => ({ fallback: "eager" })],
-  [2, "a request that never arrived is not sent again", () => ({ lastResort: "ask" })],
+  [1, "a member without a quorum refreshes without consent", withPolicy({ fallback: "eager" })],
+  [2, "a request that never arrived is not sent again", withPolicy({ lastResort: "ask" })],
   [
     3,
     "a logout is forgotten at a restart",

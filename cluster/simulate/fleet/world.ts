@@ -223,7 +223,6 @@ export class FleetProcess {
       network: () => this.network,
       lockOrder,
       lastResort,
-      idleLimitMs: 0,
       send: () => Promise.reject(new Error("nothing is revoked here")),
     }))
     fleetStore.watch(

@@ -11,7 +11,10 @@ import type { Random } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import { DEFAULT_RAFT_TIMING } from "../../../src/core/raft/pacing.ts"
 import type { RaftOptions } from "../../../src/core/raft/types.ts"
-import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
+import {
+  refreshPolicyOf,
+  type RefreshPolicyOptions,
+} from "../../../src/core/refresh/planner/refresh-policy.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
@@ -32,7 +35,7 @@ import { type SimulatedServer, simulatedServer } from "./server.ts"
 import { IGNORE_ALL, type SimulatedMember, type WorldWatch } from "./watch.ts"
 import { SimulatedStorage } from "./witness-storage.ts"
 
-export interface WorldOptions {
+export interface WorldOptions extends RefreshPolicyOptions {
   readonly random: Random
   readonly voters: number
   /** @defaultValue 0 */
@@ -47,8 +50,6 @@ export interface WorldOptions {
    */
   readonly courierSurvives: boolean
   readonly lastResort: LastResort
-  /** @defaultValue "proof" */
-  readonly fallback?: Fallback | undefined
   /** How long an unused login is kept alive, in ms. @defaultValue 0 */
   readonly idleLimitMs?: number | undefined
   /** Returns true if the member's device has a standby login. @defaultValue no member has one */
@@ -205,8 +206,9 @@ class Simulation implements World, ProfileWorld {
   }
 
   #profile(at: number, identity: Identity, founders: MembersFile): Profile {
-    const { clocks, courierSurvives, lastResort, real = true } = this.#options
-    const { fallback = "proof", idleLimitMs = 0, pacing = DEFAULT_RAFT_TIMING } = this.#options
+    const { clocks, courierSurvives, idleLimitMs = 0, real = true } = this.#options
+    const { pacing = DEFAULT_RAFT_TIMING } = this.#options
+    const policy = refreshPolicyOf({ ...this.#options, idleLimitMs })
     for (const from of [0, KEY_BYTES]) this.watch.madeKey?.(secretOf(at).subarray(from))
     const profile: Profile = new Profile(this, {
       at,
@@ -217,9 +219,7 @@ class Simulation implements World, ProfileWorld {
       pacing,
       courierSurvives,
       // As in `open-profile.ts`, a standby login never risks a replay.
-      lastResort: at < 0 ? "ask" : lastResort,
-      fallback,
-      idleLimitMs,
+      refreshPolicy: at < 0 ? { ...policy, lastResort: "ask" } : policy,
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
       standbyHooks: () => this.#options.standbyHooks?.(profile),
       extend: (options) => this.storage?.extend(profile, options) ?? options,

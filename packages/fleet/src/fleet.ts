@@ -95,8 +95,6 @@ export class Fleet {
       network: () => currentNetwork(identity.memberKey),
       lockOrder: new LockContentionTracker(Math.random),
       lastResort: settings.lastResort,
-      // A login that no caller uses is not kept alive.
-      idleLimitMs: 0,
       refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
       log,
     }

@@ -238,10 +238,8 @@ export function buildMember(
     raft: DEFAULT_RAFT_TIMING,
     // A restored store may still show an unclear refresh that was resolved later. So the user is
     // asked before the token is sent again.
-    lastResort: checked.isRestored ? "ask" : settings.lastResort,
-    fallback: settings.fallback,
+    refreshPolicy: { ...settings.refreshPolicy, ...(checked.isRestored && { lastResort: "ask" }) },
     ...aboutStandby(profile, storage, founders.clusterId),
-    idleLimitMs: settings.idleLimitMs,
     refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
     isShortLived: options.isShortLived,
     // A command exits long before the machine sleeps, so it can always hand over.

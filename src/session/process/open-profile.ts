@@ -11,6 +11,7 @@
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
+import { refreshPolicyOf } from "../../core/refresh/planner/refresh-policy.ts"
 import { refreshesWithoutQuorum } from "../../core/status/fail-fast.ts"
 import { hasNetworkFor } from "../../io/machine/interfaces.ts"
 import { systemClock } from "../../io/machine/clock.ts"
@@ -207,9 +208,15 @@ function withFallback(
   key: AtRestCipher,
 ): FallbackCoordinator {
   const { cluster, fallback, idleLimitMs } = parent.options
+  const policy = refreshPolicyOf(parent.options)
   const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
     // Many servers put both logins on one grant, so a replay here could revoke the shared login.
-    const options = { profile: directory.path, idleLimitMs, lastResort: "ask" } as const
+    const options = {
+      ...policy,
+      profile: directory.path,
+      fallback: "proof",
+      lastResort: "ask",
+    } as const
     const election = newElection({ ...parent, directory, options, refreshes: false, log: null })
     await election.take()
     return election.coordinator

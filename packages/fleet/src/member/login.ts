@@ -33,6 +33,7 @@ import type { TokenEndpoint } from "#internal/core/ports/token-endpoint"
 import { type LoginOwner, LoginRunner } from "#internal/member/login-runner"
 import { Proposals, type SharedLog } from "#internal/member/raft/proposals"
 import { RefreshPlanner } from "#internal/core/refresh/planner/planner"
+import { refreshPolicyOf } from "#internal/core/refresh/planner/refresh-policy"
 import { refreshableFromMs } from "#internal/member/state/refresh-window"
 import { endpointOfCluster } from "#internal/member/refresh/send"
 import { StateMachine } from "#internal/member/state/state-machine"
@@ -120,7 +121,6 @@ export class FleetLogin implements Coordinator, LoginOwner {
       clock,
       crypto,
       endpoint,
-      fallback: "proof",
       identity,
       log,
       network,
@@ -153,16 +153,18 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   #planner(queueRank: () => QueueRank): RefreshPlanner {
-    const { clock, idleLimitMs, lastResort, network, random } = this.#options
+    const { clock, lastResort, network, random } = this.#options
     const stateMachine = this.#stateMachine
     const options = {
       elsewhereUntil: (lock: RefreshLock) => this.#elsewhere.until(lock),
-      fallback: "proof",
-      idleLimitMs,
-      lastResort: lastResort ?? (() => this.hasEachRequest),
       network,
       planned: (state: ClusterState) => stateMachine.planned(state),
       queueRank,
+      refreshPolicy: refreshPolicyOf({
+        // A login that no caller uses is not kept alive.
+        idleLimitMs: 0,
+        lastResort: lastResort ?? (() => this.hasEachRequest),
+      }),
       refreshableFromMs: (pair: TokenPair) => refreshableFromMs(stateMachine, pair),
       self: FLEET_MEMBER,
     } as const

@@ -15,6 +15,7 @@ import type {
   TokenVersion,
   Demand,
 } from "../types.ts"
+import type { RefreshPolicy } from "./refresh-policy.ts"
 import type { PlannerOptions } from "./types.ts"
 
 const DAY_MS = 86_400_000
@@ -67,7 +68,7 @@ export function queueRankOf(
 }
 
 export class Schedule {
-  readonly #idleLimitMs: number
+  readonly #policy: RefreshPolicy
   readonly #refreshableFromMs: PlannerOptions["refreshableFromMs"]
   readonly #random: Random
   /** A caller has used the newest pair. */
@@ -80,16 +81,12 @@ export class Schedule {
   #triesUntilMs = Infinity
   #againMs = -Infinity
 
-  /**
-   * @param idleLimitMs how long the login is kept alive after its last use. With 0, only its use
-   *   keeps it alive.
-   */
   constructor(
-    idleLimitMs: number,
+    policy: RefreshPolicy,
     random: Random,
     refreshableFromMs?: PlannerOptions["refreshableFromMs"],
   ) {
-    this.#idleLimitMs = idleLimitMs
+    this.#policy = policy
     this.#refreshableFromMs = refreshableFromMs
     this.#random = random
   }
@@ -167,7 +164,7 @@ export class Schedule {
     const fromMs = (this.#refreshableFromMs?.(pair) ?? -Infinity) - errorMs
     if (this.#used) return Math.max(fromMs, Math.min(issuedAtMs + lifetimeMs * share, lapsesMs))
     const idleMs = Math.max(lapsesMs, nowMs) - usedAtMs
-    const isKept = refreshLifeMs >= RENEWED_MS_MIN && idleMs <= this.#idleLimitMs
+    const isKept = refreshLifeMs >= RENEWED_MS_MIN && idleMs <= this.#policy.idleLimitMs
     return isKept ? lapsesMs : Infinity
   }
 }

@@ -25,7 +25,7 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   own.adopt(state.lock, false)
   const lock = retryTimes.lock(state, at)
   const policy = provider?.settings.replayPolicy ?? null
-  const { lastResort, fallback } = options
+  const { lastResort, fallback } = options.refreshPolicy
   const heard = isCaughtUp && leader !== null
   const wanted = needs.isInUse
   const alone = policy !== null && (policy.type === "idempotent" || !allowsTakeover(provider))
@@ -55,7 +55,9 @@ export function planLocalFallback(parts: PlannerParts, view: PlannerView): void 
   const { need } = needs
   const hopeless = dead !== null || refused !== null
   if (newest === null || need === null || hopeless) return
-  const fallback = lacksRefreshToken(view.state, options.self) ? "never" : options.fallback
+  const fallback = lacksRefreshToken(view.state, options.self)
+    ? "never"
+    : options.refreshPolicy.fallback
   const hasStandby = fallback === "eager" && options.hasStandby?.() === true
   const policy = provider?.settings.replayPolicy ?? null
   // Without the log, a refresh only brings the token for the login's first target. So a need for

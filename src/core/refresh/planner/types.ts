@@ -18,9 +18,8 @@ import type {
   LockNumber,
   EntryOf,
 } from "../types.ts"
-import type { Fallback } from "./may-send.ts"
 import type { LocalFallbackOutcome } from "./offline.ts"
-import type { LastResort } from "./resend-rules.ts"
+import type { RefreshPolicy } from "./refresh-policy.ts"
 import type { QueueRank } from "./schedule.ts"
 
 export type PlannerInput =
@@ -143,17 +142,9 @@ export type PlannerEffect =
 
 export interface PlannerOptions {
   readonly self: MemberId
-  /**
-   * What the lock holder of an in-doubt refresh does just before the access token expires, with the
-   * replay policy `strict`.
-   */
-  readonly lastResort: LastResort
-  /** When this member may refresh without a quorum. */
-  readonly fallback: Fallback
+  readonly refreshPolicy: RefreshPolicy
   /** Returns true if this device has a standby login. `eager` then takes no risk. */
   readonly hasStandby?: (() => boolean) | undefined
-  /** How long after its last use the login is kept alive, in ms. */
-  readonly idleLimitMs: number
   /**
    * Returns until when another process of this member may be using the refresh lock, on the
    * monotonic clock. After that, the journal shows what happened to the lock, as after a restart.

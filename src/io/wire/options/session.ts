@@ -19,6 +19,10 @@ import {
   type UserPromptOptions,
 } from "../../../core/ports/key-holder.ts"
 import type { WriteLog } from "../../../core/ports/log.ts"
+import {
+  type RefreshPolicy,
+  refreshPolicyOf,
+} from "../../../core/refresh/planner/refresh-policy.ts"
 import { validateUserInput } from "../problems.ts"
 import type { QuorateError } from "../../../core/base/errors.ts"
 import { asMultiaddr } from "./typed-address.ts"
@@ -92,8 +96,8 @@ export interface SessionOptions extends UserPromptOptions {
   readonly cluster?: ClusterOptions | undefined
   /**
    * What to do when the response to a refresh was lost, the access token is about to expire, and
-   * resending could get the grant revoked. `resend` sends the refresh token once more. `ask` leaves
-   * the decision to the user. A standby login is never resent at that risk.
+   * resending could get the grant revoked. `resend` sends the refresh token again until the server
+   * responds. `ask` leaves the decision to the user. A standby login is never resent at that risk.
    *
    * @defaultValue "resend"
    */
@@ -162,9 +166,7 @@ export interface SessionSettings extends KeyOptions {
     readonly mdns: boolean
     readonly witnessStorage?: string | undefined
   }
-  readonly lastResort: "ask" | "resend"
-  readonly fallback: "proof" | "eager" | "never"
-  readonly idleLimitMs: number
+  readonly refreshPolicy: RefreshPolicy
   /** Null if it wasn't given. */
   readonly name: string | null
 }
@@ -179,8 +181,6 @@ function isPlace(address: string): boolean {
   const [, family, host = "", , port] = address.split("/")
   return isIP(host) === (family === "ip4" ? 4 : 6) && Number(port) < 65_536
 }
-
-const IDLE_LIMIT_MS = 30 * 86_400_000
 
 const path = z
   .string()
@@ -219,9 +219,9 @@ const options = z.strictObject({
       witnessStorage: z.string().refine(isWitnessUrl, WITNESS_URL_RULE).optional(),
     })
     .optional(),
-  lastResort: z.literal(["ask", "resend"]).default("resend"),
-  fallback: z.literal(["proof", "eager", "never"]).default("proof"),
-  idleLimitMs: z.number().min(0).default(IDLE_LIMIT_MS),
+  lastResort: z.literal(["ask", "resend"]).optional(),
+  fallback: z.literal(["proof", "eager", "never"]).optional(),
+  idleLimitMs: z.number().min(0).optional(),
   key: z
     .custom<KeyLocation | KeyHolder>(
       (value) => isKeyLocation(value) || isKeyHolder(value),
@@ -245,15 +245,11 @@ const options = z.strictObject({
  *   any value.
  */
 export function parseSessionOptions(given: SessionOptions): SessionSettings {
-  const {
-    cluster: { listen = null, members = null, relay, mdns = false, ...listeners } = {},
-    log: _,
-    name = null,
-    origins: __,
-    provider: choice = null,
-    ...others
-  } = validateUserInput(options, given, "the options are invalid")
+  const checked = validateUserInput(options, given, "the options are invalid")
+  const { asking, key, name = null, profile, provider: choice = null, signal } = checked
+  const { listen = null, members = null, relay, mdns = false, ...listeners } = checked.cluster ?? {}
   const relaying = { relay: relay === true, relayAsWitness: relay !== false }
   const cluster = { listen, members, mdns, ...relaying, ...listeners }
-  return { ...others, provider: choice, cluster, name }
+  const refreshPolicy = refreshPolicyOf(checked)
+  return { asking, cluster, key, name, profile, provider: choice, refreshPolicy, signal }
 }

@@ -2,6 +2,10 @@
 
 import { seededRandom } from "../../../../src/core/base/random.ts"
 import { RefreshPlanner } from "../../../../src/core/refresh/planner/planner.ts"
+import {
+  type RefreshPolicy,
+  refreshPolicyOf,
+} from "../../../../src/core/refresh/planner/refresh-policy.ts"
 import { queueRankOf } from "../../../../src/core/refresh/planner/schedule.ts"
 import type {
   PlannerEffect,
@@ -41,15 +45,13 @@ export class Bench {
     self: MemberId,
     initial: ClusterState,
     leader: MemberId | null = "a",
-    options: Partial<PlannerOptions> = {},
+    options: Partial<PlannerOptions & RefreshPolicy> = {},
   ) {
     this.#state = initial
     this.planner = new RefreshPlanner(
       {
         self,
-        lastResort: "resend",
-        fallback: "proof",
-        idleLimitMs: 0,
+        refreshPolicy: refreshPolicyOf({ idleLimitMs: 0, ...options }),
         elsewhereUntil: () => -Infinity,
         planned: (logState) => logState,
         queueRank: (heard, members) => queueRankOf(self, heard, members),
@@ -117,7 +119,7 @@ export const offlineEnded = (
 /** Member `b`, which has had no leader for so long that it counts as alone. */
 export const memberAlone = (
   of: ClusterState = MULTI,
-  options: Partial<PlannerOptions> = {},
+  options: Partial<PlannerOptions & RefreshPolicy> = {},
 ): Bench => {
   const bench = new Bench("b", of, null, options)
   bench.now = 4_000

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest"
+import { refreshPolicyOf } from "../../../../src/core/refresh/planner/refresh-policy.ts"
 import { RefreshNeeds } from "../../../../src/core/refresh/planner/schedule.ts"
 import { pair } from "../fixtures.ts"
 
@@ -9,7 +10,7 @@ const FIRST = { rank: 0, of: 1 }
  * The refresh needs of a login that nobody uses, and whose tokens are old enough to be refreshed.
  */
 function idle() {
-  const demand = new RefreshNeeds(30 * DAY, () => 0)
+  const demand = new RefreshNeeds(refreshPolicyOf({ idleLimitMs: 30 * DAY }), () => 0)
   const old = pair(3, { issuedAtMs: 0 })
   const plan = (now: number): number => demand.plan(old, { now, wall: 5 * DAY + now }, FIRST)
   return { demand, old, plan }

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest"
 
+import { refreshPolicyOf } from "../../../../src/core/refresh/planner/refresh-policy.ts"
 import { seededRandom } from "../../../../src/core/base/random.ts"
 import { queueRankOf, Schedule } from "../../../../src/core/refresh/planner/schedule.ts"
 import { member, pair } from "../fixtures.ts"
@@ -9,7 +10,8 @@ const DAY = 1_440 * MINUTE
 const START = 1_800_000_000_000
 
 /** A schedule whose random part is fixed, so that a refresh is due after half of a token's life. */
-const half = (idleLimitMs: number): Schedule => new Schedule(idleLimitMs, () => -2 / 3)
+const half = (idleLimitMs: number): Schedule =>
+  new Schedule(refreshPolicyOf({ idleLimitMs }), () => -2 / 3)
 
 /**
  * Returns after how many ms a pair is refreshed that was issued `ageMs` after the start. Infinity
@@ -89,7 +91,10 @@ test("members ask for a refresh lock one after the other between 60 and 75 perce
   const issued = { issuedAtMs: START, lifetimeMs: 60 * MINUTE, refreshLifetimeMs: null }
   for (let seed = 0; seed < 200; seed += 1) {
     const [a = 0, b = 0, c = 0, d = 0, e = 0] = members.map(({ id }, at) => {
-      const schedule = new Schedule(0, seededRandom(seed * 7 + at))
+      const schedule = new Schedule(
+        refreshPolicyOf({ idleLimitMs: 0 }),
+        seededRandom(seed * 7 + at),
+      )
       schedule.use(START)
       return schedule.next(pair(1, issued), { now: 0, wall: START }, queueRankOf(id, "c", members))
     })

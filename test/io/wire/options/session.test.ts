@@ -20,9 +20,7 @@ test("options with a profile alone are valid, and get all defaults", () => {
     profile: "p/q",
     provider: null,
     cluster: { listen: null, members: null, relay: false, relayAsWitness: true, mdns: false },
-    lastResort: "resend",
-    fallback: "proof",
-    idleLimitMs: 2_592_000_000,
+    refreshPolicy: { lastResort: "resend", fallback: "proof", idleLimitMs: 2_592_000_000 },
     name: null,
   })
 })
