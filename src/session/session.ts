@@ -31,7 +31,7 @@ import type { ServedInvitation } from "./device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import { obtainIdToken } from "./id-token.ts"
-import type { LoginRequests } from "./login/authorize.ts"
+import type * as InteractiveLogin from "./login/log-in.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
 import { hasStoredLogin } from "./login/stored-login.ts"
 import { parseGivenTokens } from "./login/given-tokens.ts"
@@ -103,8 +103,8 @@ export interface SessionDependencies {
     FallbackCoordinator,
     "createStandby" | "standbyTemplate" | "verifyStandby" | "wasSharedLoginRejected"
   >
-  /** Replaces the HTTP requests of the shared login, in the simulator. */
-  readonly loginRequests?: LoginRequests
+  /** Makes the shared login. If absent, its code is loaded when it is first needed. */
+  readonly interactiveLogin?: Pick<typeof InteractiveLogin, "logIn">
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */
@@ -270,7 +270,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   /** Asks the user to log in. */
   async #logIn(options: LoginOptions, keepAccessToken?: KeepAccessToken): Promise<CurrentToken> {
-    const { coordinator, invite, loginRequests, provider, sharedSecret } = this.#parts
+    const { coordinator, interactiveLogin, invite, provider, sharedSecret } = this.#parts
     if (invite === undefined) {
       throw usageError(
         "USAGE",
@@ -278,14 +278,13 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
         "log in on a device that is a member of the cluster",
       )
     }
-    const { logIn } = await awaitLazyImport(import("./login/log-in.ts"))
+    const { logIn } = interactiveLogin ?? (await awaitLazyImport(import("./login/log-in.ts")))
     return logIn(this.#untilClosed(options), {
       coordinator,
       provider: () => currentProvider(provider, coordinator.provider(), sharedSecret),
       inbox: this.#inbox,
       queue: this.#answers,
       keepAccessToken,
-      loginRequests,
       refuse: () => this.#refuseRemoved(),
       store: (login, policy) => this.#store(login, policy),
     })
