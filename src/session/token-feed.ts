@@ -31,6 +31,8 @@ import type { GetTokenOptions } from "./types.ts"
 const SEEN_TOKENS_MAX = 16
 /** No event reports that a process has caught up, so a waiting call checks at this interval. */
 const CATCH_UP_POLL_MS = 25
+/** How often a waiting call repeats its demand, in ms. A storage witness remembers one for 30 s. */
+const REMINDER_MS = 25_000
 
 export type FeedParts = Pick<
   SessionDependencies,
@@ -127,6 +129,7 @@ export class TokenFeed {
     const own = { best, clock, force, canRecoverFrom, refreshesWithoutQuorum, seen, status, target }
     const wait = new TokenWait({ ...own, failFast, signal, timeoutMs })
     this.#waits.add(wait)
+    const stopReminding = this.#remindWitness(() => this.demand(seen, false, target))
     try {
       if (failFast === true) coordinator.hurry?.()
       this.demand(seen, force, target)
@@ -135,8 +138,21 @@ export class TokenFeed {
       coordinator.gaveUp?.()
       throw error
     } finally {
+      stopReminding()
       this.#waits.delete(wait)
     }
+  }
+
+  /** A storage witness retries promptly only while it knows that a caller still waits. */
+  #remindWitness(demand: () => void): () => void {
+    const { clock, coordinator } = this.#parts
+    const later = (): (() => void) =>
+      clock.timer(clock.nowMs() + REMINDER_MS, () => {
+        cancel = later()
+        if (coordinator.status().storageWitness !== undefined) demand()
+      })
+    let cancel = later()
+    return () => cancel()
   }
 
   /** A gateway may respond with the token that it was asked to replace. */

@@ -45,6 +45,8 @@ export class SimulatedStorage {
   callMs = 1_000
   /** Called for each call to the storage. */
   fault: () => StorageFault | null = () => null
+  /** Called for each call to the storage. An error is its response, and the call has no effect. */
+  refusal: (call: "read" | "write") => StorageError | null = () => null
   /** Decides at each start of a member whether it has the URL. */
   isConfigured: (member: SimulatedMember) => boolean = () => true
   /** These members have the URL of another storage, with the object `elsewhere`. */
@@ -74,18 +76,18 @@ export class SimulatedStorage {
     return {
       read: () => {
         this.counts.reads += 1
-        return this.#call(options.clock, () => this[place])
+        return this.#call("read", options.clock, () => this[place])
       },
       swap: (from, bytes) => {
         this.counts.writes += 1
         this.#world.watch.bytes(bytes)
-        return this.#call(options.clock, () => this.#swap(place, from, bytes, options))
+        return this.#call("write", options.clock, () => this.#swap(place, from, bytes, options))
       },
     }
   }
 
   /** A process that has died gets no response, but its request still arrives. */
-  #call<T>(clock: Clock, act: () => T): Promise<T> {
+  #call<T>(call: "read" | "write", clock: Clock, act: () => T): Promise<T> {
     const { scheduler } = this.#world
     const [fault, halfMs] = [this.fault(), this.callMs / 2]
     return new Promise((resolve, reject) => {
@@ -94,6 +96,8 @@ export class SimulatedStorage {
           settle()
           this.#world.stir()
         })
+      const refusal = this.refusal(call)
+      if (refusal !== null) return respond(2 * halfMs, () => reject(refusal))
       if (fault !== null) respond(2 * halfMs, () => reject(new StorageError("unreachable", fault)))
       if (fault === "request lost") return
       scheduler.schedule(scheduler.nowMs + (fault === "late" ? LATE_MS : halfMs), () => {

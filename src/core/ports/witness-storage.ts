@@ -39,11 +39,14 @@ export class StorageError extends Error {
   override readonly name: string = "StorageError"
   readonly problem: StorageProblem
   readonly detail: string | undefined
+  /** The pause that the storage has asked for with `Retry-After`, in ms. */
+  readonly retryAfterMs: number
 
   /** @param detail what the storage reported. It must not contain a credential. */
-  constructor(problem: StorageProblem, detail?: string) {
+  constructor(problem: StorageProblem, detail?: string, retryAfterMs: number = 0) {
     super(detail ?? problem)
     this.detail = detail
     this.problem = problem
+    this.retryAfterMs = retryAfterMs
   }
 }

@@ -132,6 +132,12 @@ export function giveUpForwards(s: State): void {
   }
 }
 
+export function extendForwardsTo(s: State, to: NodeId): void {
+  for (const [id, forward] of s.forwards) {
+    if (forward.to === to) s.forwards.set(id, { ...forward, until: forwardUntil(s) })
+  }
+}
+
 /** The time during which this machine slept doesn't count against the leader. */
 export function extendForwardDeadlines(s: State): void {
   if (s.waitingForLeaderSince !== null) s.waitingForLeaderSince = s.now

@@ -244,6 +244,11 @@ export type Input =
    */
   | { readonly type: "peer"; readonly id: NodeId; readonly up: boolean }
   /**
+   * A peer is known to be waiting for its disk. The proposals that were forwarded to it get more
+   * time, because a second copy would only wait for the same disk.
+   */
+  | { readonly type: "peer-busy"; readonly id: NodeId }
+  /**
    * The process slept or stalled. All deadlines start again, and the time that passed doesn't
    * count.
    */

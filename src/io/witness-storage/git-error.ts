@@ -8,6 +8,7 @@ import { storageWords } from "./words.ts"
 /** The cause is in the last lines. A host may print a banner before them. */
 const LINES_MAX = 4
 const RATE_LIMIT = /(?:error:|HTTP) 429/
+const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
 /** The first match counts. Whatever else the host says is a refusal. */
 const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
   [/Host key verification failed/, "unknown_host"],
@@ -31,6 +32,13 @@ const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
 const NOISE =
   /^(?:[=\-*@\s]*$|To |Done$|hint:|debug\d:|Warning: Permanently added|error: failed to push|fatal: (?:Could not read from remote|early EOF|the remote end hung up)|\S+: unexpected disconnect|Please make sure you have|and the repository exists)/
 
+/** SSH has accepted none of the user's keys. A connection that is open already needs none. */
+export class SshDenial extends StorageError {
+  constructor(detail: string) {
+    super("denied", detail)
+  }
+}
+
 /** @param secrets are removed from the error. */
 export function gitError({ stderr, stdout }: GitResult, secrets: readonly string[]): StorageError {
   const lines = `${stderr}\n${String(stdout)}`
@@ -44,5 +52,7 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
   const [pattern, problem = "refused"] = PROBLEMS.find(([one]) => one.test(text)) ?? []
   // ssh prints a long warning before that line. A host explains itself before git's own line.
   const cause = problem === "unknown_host" ? lines.filter((line) => pattern?.test(line)) : lines
-  return new StorageError(problem, storageWords(cause.slice(-LINES_MAX), secrets))
+  const detail = storageWords(cause.slice(-LINES_MAX), secrets)
+  const isSshDenial = problem === "denied" && SSH_DENIAL.test(text)
+  return isSshDenial ? new SshDenial(detail) : new StorageError(problem, detail)
 }

@@ -13,12 +13,8 @@ const BACKOFF_MS = [1_000, 2_000, 4_000]
 const RETRY_AFTER_MS_MAX = 5_000
 
 export class RateLimitError extends StorageError {
-  readonly retryAfterMs: number
-
-  /** @param retryAfter the header `Retry-After`. Only a number of seconds counts. */
-  constructor(detail: string, retryAfter: string | null = null) {
-    super("unavailable", detail)
-    this.retryAfterMs = 1_000 * Number(retryAfter) || 0
+  constructor(detail: string, retryAfterMs?: number) {
+    super("unavailable", detail, retryAfterMs)
   }
 }
 

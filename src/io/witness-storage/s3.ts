@@ -9,6 +9,7 @@ import { createHash } from "node:crypto"
 import { AwsV4Signer } from "aws4fetch"
 
 import { errorCodeOrNull, tryOrNull } from "../../core/base/errors.ts"
+import { retryAfterMs } from "../../core/oauth/answers/headers.ts"
 import {
   type BucketKeys,
   OBJECT_BYTES_MAX,
@@ -149,12 +150,13 @@ async function errorOf(response: Response, keys: BucketKeys): Promise<StorageErr
     region === null ? "" : `The bucket's region is ${region}.`,
   ]
   const detail = storageWords(words, [keys.accessKeyId, keys.secretAccessKey, keys.sessionToken])
-  if (status === 429) return new RateLimitError(detail, headers.get("retry-after"))
+  const askedMs = retryAfterMs([...headers], Date.now()) ?? 0
+  if (status === 429) return new RateLimitError(detail, askedMs)
   if (status === 501) return new StorageError("no_swap", detail)
   if (code === "NoSuchBucket") return new StorageError("not_found", detail)
   if (status === 401 || status === 403 || INVALID_KEYS.includes(code))
     return new StorageError("denied", detail)
-  return new StorageError(status >= 500 ? "unavailable" : "refused", detail)
+  return new StorageError(status >= 500 ? "unavailable" : "refused", detail, askedMs)
 }
 
 function fromXml(text: string): string {

@@ -1,8 +1,8 @@
 /**
  * Gives the calls of one refresh an SSH connection of their own (`ControlMaster` in ssh_config(5)).
  * That saves all handshakes but the first. A connection that the user's configuration shares is
- * avoided: after a sleep it is dead, and every retry would wait for it again. It is used only if a
- * new connection is denied, for example because that needs a second factor.
+ * avoided: after a sleep it is dead, and every retry would wait for it again. It is used only if it
+ * is open and a new connection is denied, for example because that needs a second factor.
  */
 
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
@@ -11,6 +11,7 @@ import { join } from "node:path"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { StorageError } from "../../core/ports/witness-storage.ts"
+import { SshDenial } from "./git-error.ts"
 import { shellWord } from "./git-remote.ts"
 import { GIT_TIMEOUT } from "./run-git.ts"
 import { SCRATCH_PREFIX } from "./scratch-repository.ts"
@@ -32,7 +33,7 @@ export class SshConnection {
   #folder: string | null = null
   /** By the wall clock, because the monotonic one stops while the machine sleeps. */
   #usedAtMs = -Infinity
-  /** True while the user's unchanged command works where a new connection was denied. */
+  /** True while the user's shared connection works where a new connection was denied. */
   #needsUserConnection = false
 
   /**
@@ -52,23 +53,18 @@ export class SshConnection {
     // The order is git's own.
     const command = env["GIT_SSH_COMMAND"] || configured || shellWord(env["GIT_SSH"] || "ssh")
     if (!OPENSSH.test(command) || OWN_SOCKET.test(command)) return call(env).catch(mentionSharing)
-    let denial: StorageError | null = null
-    if (!this.#needsUserConnection) {
-      try {
-        return await this.#callWithOwnConnection(env, command, call)
-      } catch (error) {
-        if (!isDenial(error)) throw error
-        denial = error
-      }
-    }
-    try {
-      const result = await call(env)
+    const withOwn = (): Promise<T> => this.#callWithOwnConnection(env, command, call)
+    const withUsers = async (): Promise<T> => {
+      this.#needsUserConnection = false
+      const GIT_SSH_COMMAND = onlyIfConnected(command)
+      const result = await call({ ...env, GIT_SSH_COMMAND }).catch(mentionSharing)
       this.#needsUserConnection = true
       return result
-    } catch (error) {
-      this.#needsUserConnection = false
-      return mentionSharing(isDenial(error) ? (denial ?? error) : error)
     }
+    if (this.#needsUserConnection) return withUsers().catch(afterDenial(withOwn))
+    return withOwn().catch(
+      afterDenial((denial) => withUsers().catch(afterDenial(() => Promise.reject(denial)))),
+    )
   }
 
   async #callWithOwnConnection<T>(
@@ -117,8 +113,18 @@ export class SshConnection {
   }
 }
 
-function isDenial(error: unknown): error is StorageError {
-  return error instanceof StorageError && error.problem === "denied"
+/**
+ * Returns a command that runs only if the user's shared connection is open. So it presents no key a
+ * second time. git runs it in a shell, and appends `"$@"`.
+ */
+function onlyIfConnected(command: string): string {
+  const check = command.replace(OPENSSH, (program) => `${program} -O check`)
+  const deny = "echo 'Permission denied (no shared connection).' >&2; exit 255"
+  return `${check} "$@" </dev/null >/dev/null 2>&1 || { ${deny}; }; ${command}`
+}
+
+function afterDenial<T>(next: (denial: SshDenial) => Promise<T>): (error: unknown) => Promise<T> {
+  return (error) => (error instanceof SshDenial ? next(error) : Promise.reject(error))
 }
 
 function mentionSharing(error: unknown): never {

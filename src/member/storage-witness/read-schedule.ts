@@ -1,10 +1,15 @@
-/** Decides when a device reads the object of the storage witness. An idle device doesn't. */
+/**
+ * Decides when a device reads the object of the storage witness. An idle device doesn't. A write
+ * that fails drops the copy, so this also decides when that write is tried again.
+ */
 
+import type { StorageError } from "../../core/ports/witness-storage.ts"
+import { type RetryReason, storagePauseMs } from "../../core/refresh/storage-retries.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { MemberOptions } from "../types.ts"
 import type { WitnessRunnerView } from "./device-view.ts"
 
-/** A caller counts as waiting for this long after its demand, in ms. */
+/** A caller counts as waiting for this long after its demand, in ms. It repeats that in time. */
 const WANTED_MS = 30_000
 /**
  * For this long after a read or write, the witness may confirm that the device is current, in ms.
@@ -12,8 +17,8 @@ const WANTED_MS = 30_000
 const FRESH_MS = 5_000
 /** How often a device reads while it may resend a refresh token, in ms. */
 const IN_DOUBT_READ_MS = 10_000
-/** The backoff between two reads, in ms. */
-const BACKOFF_MS = { min: 1_000, max: 300_000 }
+/** How many reads look for the first object of a witness that another device has admitted. */
+const FIRST_OBJECT_READS = 9
 
 export class ReadSchedule {
   readonly #clock: MemberOptions["clock"]
@@ -22,9 +27,14 @@ export class ReadSchedule {
   #mustRead = true
   /** When the copy was last known to be the object's newest version. */
   #confirmedAtMs = -Infinity
-  #fromMs = -Infinity
-  #backoffMs = BACKOFF_MS.min
   #wantedUntilMs = -Infinity
+  /** The reads since the last write, wake or new caller. */
+  #attempts = 0
+  #startedAtMs = -Infinity
+  /** The pause counts from `atMs`. Null if the next read needs none. */
+  #last: { readonly reason: RetryReason; readonly atMs: number } | null = null
+  /** The end of the pause that nothing shortens. The uptime also advances during a sleep. */
+  #held = { untilMs: -Infinity, untilUptimeMs: -Infinity }
 
   constructor(clock: MemberOptions["clock"]) {
     this.#clock = clock
@@ -39,13 +49,18 @@ export class ReadSchedule {
     return this.#clock.nowMs() - this.#confirmedAtMs < FRESH_MS
   }
 
+  /** After a failure, no call of the storage may begin before this time, whoever wants it. */
+  get heldUntilMs(): number {
+    return this.#held.untilMs
+  }
+
   /**
    * Returns when the next read is due, or Infinity.
    *
    * @param isLoaded true if the device has a copy of the object.
    */
   dueAtMs(device: WitnessRunnerView, isLoaded: boolean): number {
-    const atMs = this.#needsRead(device, isLoaded) ? this.#fromMs : Infinity
+    const atMs = this.#needsRead(device, isLoaded) ? this.#pausedUntilMs(device) : Infinity
     // A resend needs no write, so nothing else would show that another device has taken over.
     const isInDoubt = isLoaded && device.mayResendAlone
     return isInDoubt ? Math.min(atMs, this.#confirmedAtMs + IN_DOUBT_READ_MS) : atMs
@@ -53,20 +68,20 @@ export class ReadSchedule {
 
   /** A caller waits for a token or a command, or a peer needs a leader. */
   wanted(): void {
-    const nowMs = this.#clock.nowMs()
-    if (nowMs > this.#wantedUntilMs) this.resetBackoff()
-    this.#wantedUntilMs = nowMs + WANTED_MS
+    if (!this.#isWanted) this.resetBackoff()
+    this.#wantedUntilMs = this.#clock.nowMs() + WANTED_MS
   }
 
   woke(): void {
     this.#mustRead = true
     this.resetBackoff()
+    this.#holdFor(this.#held.untilUptimeMs - this.#clock.uptimeMs())
   }
 
   /** Another device has written the object, so it is read at once. */
   overtaken(): void {
     this.#mustRead = true
-    this.#fromMs = -Infinity
+    this.#last = null
   }
 
   /** A read or a write has shown which version of the object is the newest. */
@@ -79,26 +94,52 @@ export class ReadSchedule {
     this.#mustRead = false
     if (witness !== this.#readFor) this.resetBackoff()
     this.#readFor = witness
+    this.#startedAtMs = this.#clock.nowMs()
   }
 
   readEnded(): void {
-    this.#fromMs = this.#clock.nowMs() + this.#backoffMs
-    this.#backoffMs = Math.min(1.5 * this.#backoffMs, BACKOFF_MS.max)
+    this.#attempts += 1
+    this.#last = { reason: "unchanged", atMs: this.#clock.nowMs() }
+  }
+
+  /** A read or a write has failed, or the object can't be used. */
+  failed({ problem, retryAfterMs }: StorageError): void {
+    // Hosts answer "not found" to credentials that have no access, so that is a denial too.
+    const reason = problem === "denied" || problem === "not_found" ? "denied" : "failed"
+    // The time for which a call has waited in vain is part of the pause.
+    const atMs = problem === "unreachable" ? this.#startedAtMs : this.#clock.nowMs()
+    this.#last = { reason, atMs }
+    this.#holdFor(storagePauseMs({ reason, attempts: 1, isAwaited: true, retryAfterMs }))
   }
 
   resetBackoff(): void {
-    this.#backoffMs = BACKOFF_MS.min
-    this.#fromMs = Math.min(this.#fromMs, this.#clock.nowMs())
+    this.#attempts = 0
+    this.#last = null
+  }
+
+  get #isWanted(): boolean {
+    return this.#clock.nowMs() < this.#wantedUntilMs
+  }
+
+  #holdFor(ms: number): void {
+    this.#held = { untilMs: this.#clock.nowMs() + ms, untilUptimeMs: this.#clock.uptimeMs() + ms }
+  }
+
+  #pausedUntilMs(device: WitnessRunnerView): number {
+    if (this.#last === null) return this.heldUntilMs
+    const { atMs, reason } = this.#last
+    const isAwaited = this.#isWanted || device.blocksOthers
+    const pauseMs = storagePauseMs({ reason, attempts: this.#attempts, isAwaited })
+    return Math.max(atMs + pauseMs, this.heldUntilMs)
   }
 
   /** An idle device never reads, unless the cluster has got a witness that it hasn't loaded. */
   #needsRead(device: WitnessRunnerView, isLoaded: boolean): boolean {
-    const isWanted = this.#clock.nowMs() < this.#wantedUntilMs
     if (this.#mustRead) return true
-    if (isLoaded) return isWanted && device.waitsForAbsentDevice
+    if (isLoaded) return this.#isWanted && device.waitsForAbsentDevice
     // Another device writes the first object of a witness a moment after its admission.
     const isAwaited = device.witness !== null && !device.hasVotingWitness
-    const looksAgain = isAwaited && this.#backoffMs < WANTED_MS
-    return isWanted || looksAgain || device.needsQuorum || device.witness !== this.#readFor
+    const looksAgain = isAwaited && this.#attempts < FIRST_OBJECT_READS
+    return this.#isWanted || looksAgain || device.needsQuorum || device.witness !== this.#readFor
   }
 }

@@ -1,6 +1,6 @@
 // The git storage with real SSH and HTTPS connections.
 
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
 import { randomBytes } from "node:crypto"
 import { once } from "node:events"
 import { appendFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
@@ -79,6 +79,41 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
     expect(await storage.read()).toBeNull()
   })
 
+  test("a key that is denied is presented once for each call", async () => {
+    const { folder, server } = await host()
+    appendFileSync(server.config, `ControlMaster auto\nControlPath ${folder}/shared\n`)
+    writeFileSync(`${server.key}.pub`, "")
+    const { storage } = open(server.url, folder, { GIT_SSH_COMMAND: server.command })
+    await expect(storage.read()).rejects.toMatchObject({
+      problem: "denied",
+      detail: expect.stringContaining("Permission denied (publickey)"),
+    })
+    expect(server.connections).toBe(1)
+  })
+
+  test("the user's shared connection is used while it is open, if a new one is denied", async () => {
+    const { folder, server } = await host()
+    appendFileSync(server.config, `ControlPath ${folder}/shared\n`)
+    const ssh = (options: string) =>
+      once(
+        spawn(`${server.command} ${options} localhost`, { shell: true, stdio: "ignore" }),
+        "exit",
+      )
+    await ssh("-MNf")
+    const authorized = readFileSync(`${server.key}.pub`)
+    writeFileSync(`${server.key}.pub`, "")
+    const { storage } = open(server.url, folder, { GIT_SSH_COMMAND: server.command })
+
+    expect(await storage.read()).toBeNull()
+    expect(await storage.swap(null, randomBytes(8))).not.toBeNull()
+    // A host may lock an account after repeated failures.
+    expect(server.connections).toBe(2)
+
+    await ssh("-O exit")
+    writeFileSync(`${server.key}.pub`, authorized)
+    expect(await storage.read()).not.toBeNull()
+  })
+
   test("a hook's refusal is reported in its words", async () => {
     const { folder, server } = await host()
     program(join(server.path, "hooks"), "pre-receive", "echo 'The quota is used up.'; exit 1")
@@ -106,21 +141,6 @@ test.runIf(isPosix)("an SSH command that names a ControlPath stays as it is", as
   const GIT_SSH_COMMAND = `${ssh} -o ControlPath=own`
   const read = open("git@localhost:private.git", folder, { GIT_SSH_COMMAND }).storage.read()
   await expect(read).rejects.toMatchObject({ detail: "ControlPath=own" })
-})
-
-test.runIf(isPosix)("the user's shared connection is used if a new one is denied", async () => {
-  const folder = home()
-  const [path, denials] = [join(folder, "private.git"), join(folder, "denials")]
-  execFileSync("git", ["init", "--quiet", "--bare", path])
-  const deny = `echo 'Permission denied (keyboard-interactive).' | tee -a ${denials} >&2; exit 255`
-  const script = `case "$*" in *ControlPath*) ${deny};; esac\nfor last; do :; done\nsh -c "$last"`
-  const GIT_SSH_COMMAND = program(folder, "ssh", script)
-  const { storage } = open(`git@localhost:${path}`, folder, { GIT_SSH_COMMAND })
-
-  expect(await storage.read()).toBeNull()
-  expect(await storage.swap(null, randomBytes(8))).not.toBeNull()
-  // A host may lock an account after repeated failures.
-  expect(readFileSync(denials, "utf8").match(/denied/g)).toHaveLength(1)
 })
 
 test.runIf(isPosix)("an SSH command that isn't OpenSSH gets no options of OpenSSH", async () => {
@@ -182,6 +202,15 @@ describe.runIf(isPosix)("over HTTPS", () => {
   test("a wrong token is denied", async () => {
     const { storage } = await host(TOKEN, "other:")
     await expect(storage.read()).rejects.toMatchObject({ problem: "denied" })
+  })
+
+  test("a password that is denied is asked for once", async () => {
+    const { folder, storage } = await host("ada", "ada:other")
+    const asked = join(folder, "asked")
+    const helper = program(folder, "helper", `echo $1 >> ${asked}; echo password=password`)
+    writeFileSync(join(folder, ".gitconfig"), `[credential]\nhelper = ${helper}\n`)
+    await expect(storage.read()).rejects.toMatchObject({ problem: "denied" })
+    expect(readFileSync(asked, "utf8").match(/get/g)).toHaveLength(1)
   })
 
   test("HTTP 429 may be retried", async () => {

@@ -9,12 +9,14 @@
  * make a wait last for hours.
  */
 
-import { type Random, seededRandom, seedOf } from "../../base/random.ts"
+import { type Random, randomBetween, seededRandom, seedOf } from "../../base/random.ts"
 import { serverCodeFromTargetCause } from "../../oauth/answers/refused-target.ts"
 import type { CauseCode } from "../../oauth/types.ts"
 import { retryAfterMsFromCause, fullRetryDelayMs } from "../asked-pause.ts"
 import { issueDateErrorMs, withCorrectedIssueDate } from "../issue-date.ts"
 import { decodeRefusalCause } from "../refusal-cause.ts"
+import { isStorageWitness } from "../state/member-id.ts"
+import { storagePauseMs } from "../storage-retries.ts"
 import type { ClusterState, ClockReadings, MemberId, LockNumber } from "../types.ts"
 import { HOUR_MS, refusedUntilMs } from "./refusals.ts"
 import { attemptEndTimes } from "../state/refresh-limit.ts"
@@ -97,7 +99,7 @@ export class RetryTimes {
     if (needsNoPause(state) || state.misconfigured !== null) return -Infinity
     const askedMs = state.askedAtMs ?? at.wall
     const random = seededRandom(seedOf(`${this.#self} ${askedMs}`))
-    return at.now + Math.min(askedMs + openMs - at.wall, 0) + backoffMs(state.failures, random)
+    return at.now + Math.min(askedMs + openMs - at.wall, 0) + pauseMs(state, random)
   }
 
   /**
@@ -215,6 +217,21 @@ function needsNoPause({ failures, lastFailure }: ClusterState): boolean {
 }
 
 /**
+ * With a storage witness, each attempt costs writes to the storage. A refresh that is in doubt
+ * keeps the short backoff, because its grace period may be running.
+ */
+function pauseMs({ failures, lock, members }: ClusterState, random: Random): number {
+  if (lock !== null || !members.some(({ id }) => isStorageWitness(id)))
+    return backoffMs(failures, random)
+  const shortestMs = storagePauseMs({
+    reason: "server_failed",
+    attempts: failures,
+    isAwaited: true,
+  })
+  return Math.round(randomBetween(random, shortestMs, STORAGE_JITTER * shortestMs))
+}
+
+/**
  * Corrects a time from the log. It can't be later than when this member heard of it, or earlier
  * than the moment from which this member's clock counts.
  *
@@ -234,6 +251,8 @@ function correctedTime(ms: number, heardMs: number, at: ClockReadings): number {
 /** The first backoff is at most 1 s. Each further one is up to twice as long, up to 60 s. */
 const FIRST_MS = 1_000
 const LONGEST_MS = 60_000
+/** With a storage witness, a backoff is up to this many times as long as its policy demands. */
+const STORAGE_JITTER = 1.2
 
 /**
  * Returns how long to wait after this many failures in a row, in ms. The backoff is drawn from the
