@@ -23,11 +23,7 @@ import { type AccessBox, trimTokensToFit, newFacts } from "./state/access-box.ts
 import { encryptTokenPair } from "./state/encrypted-tokens.ts"
 import { lineagesToRemember, isKnownLogin } from "./state/known-login.ts"
 import { serializeRefreshSecret } from "./state/refresh-secret.ts"
-import {
-  REVOKED_LOGOUT_SUFFIX,
-  clientSecretEncryptionContext,
-  type StateMachine,
-} from "./state/state-machine.ts"
+import { clientSecretEncryptionContext, type StateMachine } from "./state/state-machine.ts"
 
 export interface LoginCommandsOptions {
   readonly self: MemberId
@@ -404,8 +400,8 @@ export class LoginCommands {
   }
 
   async #submitLogout(epoch: Epoch): Promise<void> {
-    const suffix = this.#hasRevoked ? REVOKED_LOGOUT_SUFFIX : ""
-    await this.#proposals.submit({ type: "logout", epoch }, undefined, suffix)
+    const type = this.#hasRevoked ? "revoking-logout" : "plain"
+    await this.#proposals.submit({ type: "logout", epoch }, undefined, { type })
   }
 }
 

@@ -182,8 +182,7 @@ export interface InDoubtRefresh {
   /** When the first request may have left. Null if that isn't known. */
   readonly sentAtMs: number | null
   /**
-   * How often the token was sent under this refresh lock. 2 stands for an unknown history. See
-   * `planner/resend-rules.ts`.
+   * How often the token was sent under this refresh lock, encoded. Read it with `sendCountOf`.
    */
   readonly sends: number
 }

@@ -10,7 +10,8 @@
  */
 
 import type { Entry, RaftMessage, Write } from "../../core/raft/types.ts"
-import { LEVEL_MAX, levelOfProposal, levelOf } from "../../core/refresh/state/levels.ts"
+import { levelOfProposal } from "../../core/refresh/proposal-name.ts"
+import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import { snapshotLogLevel } from "../../io/wire/entries.ts"
 import type { StateMachine } from "../state/state-machine.ts"

@@ -8,7 +8,7 @@ import { QuorateError, sessionClosed } from "../../core/base/errors.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { ApplyResult, LogEntry } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import { proposalPrefix } from "../../core/refresh/state/levels.ts"
+import { PLAIN, type ProposalMeaning, proposalName } from "../../core/refresh/proposal-name.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { RaftRunner } from "./runner.ts"
 
@@ -23,7 +23,7 @@ export interface SharedLog {
 
 interface Waiting {
   readonly entry: LogEntry
-  readonly suffix: string
+  readonly meaning: ProposalMeaning
   readonly ids: Set<string>
   readonly resolve: (verdict: ApplyResult) => void
   readonly fail: (error: QuorateError) => void
@@ -58,12 +58,15 @@ export class Proposals {
   }
 
   /**
-   * @param suffix ends the proposal's name, which every member sees. It can carry a hint that no
-   *   entry has room for.
+   * @param meaning what the proposal's name says beyond the entry.
    * @throws QuorateError `NO_QUORUM` when nothing could be committed in time, by default within 30
    *   s.
    */
-  submit(entry: LogEntry, withinMs: number = TIMEOUT_MS, suffix = ""): Promise<ApplyResult> {
+  submit(
+    entry: LogEntry,
+    withinMs: number = TIMEOUT_MS,
+    meaning: ProposalMeaning = PLAIN,
+  ): Promise<ApplyResult> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== null) return reject(this.#closed)
       const finish = (): void => {
@@ -73,7 +76,7 @@ export class Proposals {
       }
       const waiting: Waiting = {
         entry,
-        suffix,
+        meaning,
         ids: new Set(),
         resolve: (verdict) => (finish(), resolve(verdict)),
         fail: (error) => (finish(), reject(error)),
@@ -141,7 +144,7 @@ export class Proposals {
     if (!this.#waiting.has(waiting)) return
     // Remember the name before the entry is proposed, because the only voter of a cluster applies
     // it within the call.
-    const id = this.#log.name(waiting.entry) + waiting.suffix
+    const id = proposalName(this.#log.name(waiting.entry), waiting.meaning)
     waiting.ids.add(id)
     this.#log.propose(id, waiting.entry)
   }
@@ -179,8 +182,8 @@ export class Proposer implements SharedLog {
 
   /** Returns a name for the next proposal. */
   name(entry?: LogEntry): string {
-    const prefix = entry?.type === "level" ? proposalPrefix(entry.level) : ""
-    return `${prefix}${this.#run}.${(this.#sequence += 1)}`
+    const unique = `${this.#run}.${(this.#sequence += 1)}`
+    return proposalName(unique, entry?.type === "level" ? entry : PLAIN)
   }
 
   /** Returns true if this run of this member proposed the entry with that name. */

@@ -20,7 +20,12 @@ import {
   type RefreshRejection,
   refusalReport,
 } from "../../core/refresh/planner/refusals.ts"
-import { encodeSendCount, UNKNOWN_SENDS } from "../../core/refresh/planner/resend-rules.ts"
+import {
+  encodeSendCount,
+  isResent,
+  type SendCount,
+  sendCountOf,
+} from "../../core/refresh/send-count.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import {
@@ -94,11 +99,11 @@ export interface TimedExchange {
 }
 
 interface Sent {
-  readonly sends: number
+  readonly sends: SendCount
   readonly sentAtMs: number | null
 }
 
-type DoubtDetails = Partial<Sent> & { readonly sends: number; readonly spent?: boolean }
+type DoubtDetails = Partial<Sent> & { readonly sends: SendCount; readonly spent?: boolean }
 
 export class ResultBuilder {
   readonly #options: ResultBuilderOptions
@@ -156,14 +161,13 @@ export class ResultBuilder {
    * refresh lock. Their number is only known if the journal here has each of them, and no other
    * member may have sent the token.
    */
-  sendsOf(attempt: number): number {
+  sendsOf(attempt: number): SendCount {
     const { worker, stateMachine } = this.#options
     const { pair, spenders, lock } = stateMachine.state
     const recorded = pair && worker.sends(attemptKey(pair, NO_LOCK, 1))
-    const isKnown = spenders.length === 0 && lock?.doubt?.sends !== UNKNOWN_SENDS
-    return isKnown && (recorded ?? attempt) >= attempt
-      ? encodeSendCount(attempt)
-      : Math.min(attempt, UNKNOWN_SENDS)
+    const isKnown = spenders.length === 0 && sendCountOf(lock?.doubt).type !== "unknown"
+    const isCounted = attempt <= 1 || (isKnown && (recorded ?? attempt) >= attempt)
+    return isCounted ? { type: "counted", requests: attempt } : { type: "unknown" }
   }
 
   /**
@@ -203,7 +207,7 @@ export class ResultBuilder {
     // The response to a second request doesn't tell what the first one did. Only a rejection does,
     // because no other member can have used the refresh token.
     const isFinal = outcome.type === "rejected" || this.#isHarmlessRefusal(outcome)
-    if (sent.sends > 1 && !isFinal) {
+    if (isResent(sent.sends) && !isFinal) {
       const isPaused = outcome.type === "retry-later" && outcome.delayMs > REQUEST_LIFE_MS
       return this.#doubt(isPaused ? withRetryAfter(cause, outcome.delayMs) : cause, sent)
     }
@@ -261,7 +265,8 @@ export class ResultBuilder {
   }
 
   #doubt(cause: string, details: DoubtDetails): Report {
-    const { sends, spent = false, sentAtMs = null } = details
+    const { spent = false, sentAtMs = null } = details
+    const sends = encodeSendCount(details.sends)
     return { type: "in-doubt", cause, spent, atMs: this.#options.server.nowMs(), sentAtMs, sends }
   }
 

@@ -6,6 +6,7 @@
 
 import { pause } from "../../core/base/wait.ts"
 import type { Log } from "../../core/ports/log.ts"
+import { PLAIN, type ProposalMeaning, proposalName } from "../../core/refresh/proposal-name.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { PlannerEffect, PlannerInput } from "../../core/refresh/planner/types.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
@@ -241,23 +242,23 @@ export class EffectRunner {
     const target = targets.choose()
     this.#events.lockRequested(entry)
     sender.connect()
-    this.#propose(key, entry, (id) => sender.recordProposal(id), targets.suffix(target))
+    this.#propose(key, entry, (id) => sender.recordProposal(id), targets.meaningOfLock(target))
     // Prepares the request while the others persist the refresh lock.
     if (stateMachine.state.lock === null) sender.prepareRequest(target)
   }
 
   /**
    * @param before called with the proposal's name before it is proposed.
-   * @param suffix the end of that name.
+   * @param meaning what that name says beyond the entry.
    */
   #propose(
     key: string,
     entry: LogEntry,
     before: (id: string) => void = () => {},
-    suffix = "",
+    meaning: ProposalMeaning = PLAIN,
   ): void {
     const { proposer } = this.#options
-    const id = proposer.name() + suffix
+    const id = proposalName(proposer.name(), meaning)
     before(id)
     this.#proposals.set(id, key)
     proposer.propose(id, entry)

@@ -8,7 +8,7 @@ import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
 import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
-import { SENT_BEFORE_CAUSE } from "../../core/refresh/planner/resend-rules.ts"
+import { SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
 import {
   type AttemptKey,
   isSameVersion,

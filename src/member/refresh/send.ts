@@ -16,11 +16,13 @@ import type {
   ProviderSettings,
 } from "../../core/oauth/types.ts"
 import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
+import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import {
-  secondSendTiming,
+  disputing,
+  isResent,
   SENT_BEFORE_CAUSE,
-  UNKNOWN_SENDS,
-} from "../../core/refresh/planner/resend-rules.ts"
+  sendCountOf,
+} from "../../core/refresh/send-count.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
 import type {
   AttemptKey,
@@ -275,7 +277,7 @@ export class RefreshSender {
         // A request without the lock was for the first target. The next lock will name that one.
         if (isSingle && targets.wasTriedWithoutLock() && targets.ofLock(lock.number) != null)
           return builder.report(lock, { type: "unspent", cause: TOO_LATE })
-        const sends = isSingle ? 1 : Math.max(UNKNOWN_SENDS, (lock.doubt?.sends ?? 0) + 1)
+        const sends = isSingle ? builder.sendsOf(1) : disputing(sendCountOf(lock.doubt))
         return builder.doubt(lock, SENT_BEFORE_CAUSE, { sends })
       }
       case "worker-busy":
@@ -347,7 +349,8 @@ export class RefreshSender {
    * log, and a later run, couldn't tell its resend from it, and wouldn't wait for that one.
    */
   #attemptOfResend(currentPair: TokenPair, lock: RefreshLock): number {
-    const logged = lock.doubt?.sends === 1 ? 1 : 0
+    const sends = sendCountOf(lock.doubt)
+    const logged = sends.type === "counted" && !isResent(sends) ? sends.requests : 0
     return Math.max(this.#newestAttempt(currentPair, lock), logged) + 1
   }
 

@@ -11,6 +11,12 @@
 
 import { serverCodeFromTargetCause } from "../../core/oauth/answers/refused-target.ts"
 import { isSameTarget, keyOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
+import {
+  meaningOf,
+  PLAIN,
+  type ProposalMeaning,
+  TARGET_HASH_CHARACTERS,
+} from "../../core/refresh/proposal-name.ts"
 import type { Entry } from "../../core/raft/types.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../../core/refresh/planner/types.ts"
@@ -63,9 +69,6 @@ interface WantedToken extends TokenVersion {
   readonly target: TokenTarget | null
 }
 
-/** Eight bytes in base64url. */
-const HASH_CHARACTERS = 11
-const TARGET_IN_PROPOSAL = new RegExp(`\\.\\d+\\.([\\w-]{${HASH_CHARACTERS}})$`)
 /** How many refresh locks are remembered. */
 const LOCKS_MAX = 64
 /**
@@ -110,13 +113,13 @@ export class Targets {
     if (this.#locks.size > LOCKS_MAX) this.#locks.delete(oldest)
   }
 
-  /** Returns the end of the name of a proposal for the refresh lock. */
-  suffix(target: TokenTarget | null): string {
-    return target === null ? "" : `.${this.#hash(target)}`
+  /** Returns what the name of a proposal for the refresh lock says. */
+  meaningOfLock(target: TokenTarget | null): ProposalMeaning {
+    return target === null ? PLAIN : { type: "target", hash: this.#hash(target) }
   }
 
   #hash(target: TokenTarget): string {
-    return this.#options.crypto.digest(keyOfTarget(target)).slice(0, HASH_CHARACTERS)
+    return this.#options.crypto.digest(keyOfTarget(target)).slice(0, TARGET_HASH_CHARACTERS)
   }
 
   /**
@@ -132,8 +135,9 @@ export class Targets {
     const targets = (pair && this.#options.stateMachine.accessBox(pair)?.targets) ?? []
     if (targets.length === 0) return null
     if (proposal === undefined || proposal === "") return undefined
-    const hash = TARGET_IN_PROPOSAL.exec(proposal)?.[1]
-    return hash === undefined ? null : targets.find((one) => this.#hash(one) === hash)
+    const meaning = meaningOf(proposal)
+    if (meaning.type !== "target") return null
+    return targets.find((one) => this.#hash(one) === meaning.hash)
   }
 
   // -- what callers wait for --------------------------------------------------------------------

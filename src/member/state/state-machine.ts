@@ -15,12 +15,8 @@ import { applySigned, type SignedEntry } from "../../core/refresh/state/apply-si
 import { type AppliedStateAndVerdict, initialClusterState } from "../../core/refresh/state/apply.ts"
 import { newestPosition } from "../../core/refresh/state/audit-log.ts"
 import { HYBRID_WRAP_TAG } from "../../core/refresh/state/token-keys.ts"
-import {
-  LEVEL_MAX,
-  levelOfProposal,
-  levelOf,
-  outdatedError,
-} from "../../core/refresh/state/levels.ts"
+import { levelOfProposal, meaningOf } from "../../core/refresh/proposal-name.ts"
+import { LEVEL_MAX, levelOf, outdatedError } from "../../core/refresh/state/levels.ts"
 import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
 import {
@@ -68,12 +64,6 @@ export interface AppliedEntry {
   readonly entry: LogEntry
   readonly verdict: ApplyResult
 }
-
-/**
- * Ends the name of a logout's proposal if the user also revoked the login at the server. The entry
- * itself has no room for that, since released schemas never change.
- */
-export const REVOKED_LOGOUT_SUFFIX = ".revokes"
 
 /** Returns what an encrypted token is bound to. It can't be decrypted as part of another pair. */
 export function encryptionContext(
@@ -199,7 +189,7 @@ export class StateMachine {
 
   /** Notes whether a logout that took effect also revoked the login at the server. */
   noteLogout(id: string, { type }: LogEntry): void {
-    if (type === "logout") this.hasRevokedLogin = id.endsWith(REVOKED_LOGOUT_SUFFIX)
+    if (type === "logout") this.hasRevokedLogin = meaningOf(id).type === "revoking-logout"
   }
 
   /**

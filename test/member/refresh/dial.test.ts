@@ -25,7 +25,7 @@ function member(): {
       refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }),
     },
     endpoint: () => endpoint,
-    targets: { choose: () => null, suffix: () => "" },
+    targets: { choose: () => null, meaningOfLock: () => ({ type: "plain" }) },
     worker: { dial: (url: string) => events.push(`dial ${url}`), intend: () => {} },
   }
   const sender = new RefreshSender(senderOptions(shared, {}))

@@ -10,7 +10,7 @@
 import { QuorateError } from "#base/errors"
 import { pause, withTimeoutOrNull } from "#base/wait"
 import type { ProposalEnd } from "#internal/core/raft/types"
-import { encodeSendCount, UNKNOWN_SENDS } from "#internal/core/refresh/planner/resend-rules"
+import { sendCountOf } from "#internal/core/refresh/send-count"
 import type { ApplyResult, ClusterState, EntryOf, LogEntry } from "#internal/core/refresh/types"
 import type { StoreRecord } from "../stores/fleet-store.ts"
 import {
@@ -412,6 +412,6 @@ export class RecordLog {
 export function isClaimOutcomeUnknown(claim: SenderClaim, { lock }: ClusterState): boolean {
   if (lock === null || lock.number !== claim.lock) return false
   if (lock.doubt === null) return true
-  const { sends } = lock.doubt
-  return sends !== UNKNOWN_SENDS && sends < encodeSendCount(claim.attempt)
+  const sends = sendCountOf(lock.doubt)
+  return sends.type !== "unknown" && sends.requests < claim.attempt
 }

@@ -4,10 +4,11 @@ import type { RefreshLock } from "../types.ts"
 import type { LocalFallbackRefresh } from "./offline.ts"
 import type { OwnLock } from "./own-lock.ts"
 import type { RetryTimes } from "./retry-times.ts"
-import type { RefreshNeeds } from "./schedule.ts"
+import type { RefreshNeeds } from "./needs.ts"
 import type { StepOutput } from "./step-output.ts"
 import type { PlannerOptions } from "./types.ts"
-import type { PairInUse, UncommittedPairs } from "./uncommitted.ts"
+import type { PairInUse } from "./pair-in-use.ts"
+import type { UncommittedPairs } from "./uncommitted.ts"
 import type { PendingTakeoverConsent } from "./unused-consent.ts"
 
 export interface PlannerParts {

@@ -1,6 +1,6 @@
 /**
  * Decides when this member proposes a refresh lock for itself, asks the leader for one, or offers
- * one to another member. `schedule.ts` decides when a refresh is needed, and `own-lock.ts` what
+ * one to another member. `needs.ts` decides when a refresh is needed, and `own-lock.ts` what
  * this member does with its lock.
  */
 

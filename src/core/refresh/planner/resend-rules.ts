@@ -5,7 +5,7 @@
  * (docs/concepts/replay-policies.md).
  */
 
-import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
+import type { ReplayPolicy } from "../../oauth/types.ts"
 import {
   ORDER_SEND_TIMEOUT_MS,
   REQUEST_LIFE_MS,
@@ -15,6 +15,7 @@ import {
 } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { retryAfterMsFromCause } from "../asked-pause.ts"
+import { isResent, sendCountOf } from "../send-count.ts"
 import {
   type ClusterState,
   expiresAtMs,
@@ -26,8 +27,8 @@ import {
 
 /**
  * What the lock holder of an in-doubt refresh does with the policy `strict`, just before the login
- * would be lost anyway. `resend` sends the refresh token once more, and `ask` leaves the decision
- * to the user. A function chooses between them: it returns true to send.
+ * would be lost anyway. `resend` sends the refresh token again until the server responds, and `ask`
+ * leaves the decision to the user. A function chooses between them: it returns true to send.
  */
 export type LastResort = "resend" | "ask" | ((lock: RefreshLock) => boolean)
 
@@ -55,34 +56,12 @@ const LAST_RESORT_MARGIN_MS = 60_000
  */
 const LONGEST_PAUSE_MS = 3_600_000
 /**
- * The cause of an in-doubt refresh if the journal doesn't have all requests that the log knows of,
- * or has some that it shouldn't have. Then the disk was restored.
- */
-export const SENT_BEFORE_CAUSE: CauseCode = "sent_before"
-/**
  * How long a holder that doesn't report anything keeps its refresh lock, if another member may
  * replace it, in ms.
  */
 const HOLDER_SILENT_MS = 15_000
 
-/**
- * The log counts the requests of an in-doubt refresh (`Doubt.sends`), but 2 stands for an unknown
- * history: the disk was restored, the cluster was recovered, or another member may have used the
- * refresh token. Then only the user may have it sent again. Releases before 0.5.0 always stop
- * there. So a holder whose own journal has each of its requests counts on from 3.
- */
-export const UNKNOWN_SENDS = 2
-
-/** Returns how the log counts this many requests, all of which are in the holder's journal. */
-export function encodeSendCount(requests: number): number {
-  return requests < 2 ? requests : requests + 1
-}
-
-/**
- * A refresh lock that is held, and when its newest request was given up.
- *
- * @defaultValue the first one
- */
+/** A refresh lock that is held, and when its newest request was given up, if that wasn't the first. */
 export type LockWithGiveUpTime = RefreshLock & { readonly givenUpMs?: number | undefined }
 
 /**
@@ -112,9 +91,10 @@ export function resendFromMs(
   nowMs: number,
 ): number | null {
   const { doubt } = lock
-  if (doubt === null || isHistoryUnknown(doubt)) return null
+  const sends = sendCountOf(doubt)
+  if (doubt === null || sends.type !== "counted") return null
   const endsMs = expiresAtMs(currentPair)
-  const isFirst = doubt.sends < UNKNOWN_SENDS
+  const isFirst = !isResent(sends)
   switch (policy.type) {
     case "grace":
     case "strict": {
@@ -141,10 +121,6 @@ export function resendFromMs(
   }
 }
 
-function isHistoryUnknown({ cause, sends }: InDoubtRefresh): boolean {
-  return sends === UNKNOWN_SENDS || (sends > 1 && cause === SENT_BEFORE_CAUSE)
-}
-
 /**
  * The backoff before each further request is a quarter of the time for which the server has failed.
  * So the login is back soon after the server is.
@@ -168,7 +144,7 @@ function resendWindow(
   const untilMs = doubt.sentAtMs + usableWindowMs(windowSeconds)
   const isLong = windowSeconds * 1_000 - WINDOW_MARGIN_MS_MIN >= LONG_WINDOW_MS
   const secondMs = isLong ? firstRequestGoneAtMs(doubt) : doubt.sinceMs + earlySendMs(windowSeconds)
-  const fromMs = doubt.sends < UNKNOWN_SENDS ? secondMs : nextSendMs(lock, doubt)
+  const fromMs = isResent(sendCountOf(doubt)) ? nextSendMs(lock, doubt) : secondMs
   return fromMs < untilMs ? { fromMs, untilMs } : null
 }
 

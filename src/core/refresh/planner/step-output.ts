@@ -3,7 +3,7 @@
 import type { Random } from "../../base/random.ts"
 import type { ClusterState, ClockReadings, LogEntry, MemberId, PeerMessage } from "../types.ts"
 import type { PlannerEffect } from "./types.ts"
-import { PendingProposals } from "./uncommitted.ts"
+import { PendingProposals } from "./pending-proposals.ts"
 
 /** The planner's view of the cluster at one moment. */
 export interface PlannerView {

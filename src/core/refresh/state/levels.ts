@@ -10,6 +10,7 @@
  */
 
 import { type QuorateError, storeError } from "../../base/errors.ts"
+import { namesLevel } from "../proposal-name.ts"
 import type { ClusterState, EntryOf, IgnoredEntryReason } from "../types.ts"
 
 /** The highest level that this program can read. */
@@ -20,23 +21,6 @@ export const OLDEST_RELEASE_BY_LEVEL: readonly string[] = ["0.1.0", "0.2.0"]
 
 export function levelOf({ level = 1 }: Pick<ClusterState, "level">): number {
   return level
-}
-
-/**
- * Returns the beginning of the name of a proposal that raises the log to this level. The name
- * contains the level, because the code for the network and the disk reads only names, not entries.
- */
-export function proposalPrefix(level: number): string {
-  return `level.${level}.`
-}
-
-/**
- * Returns the level to which the proposal with this name raises the log. Returns null for the name
- * of any other entry.
- */
-export function levelOfProposal(proposal: string): number | null {
-  const level = /^level\.(\d{1,9})\./.exec(proposal)?.[1]
-  return level === undefined ? null : Number(level)
 }
 
 /**
@@ -52,7 +36,7 @@ export function applyLevel(
   const current = levelOf(state)
   // 0.1.0 can't read this entry. So at level 1 the entry has no effect unless it raises the level.
   const isRight = level === current + 1 || (level === current && current > 1)
-  return isRight && proposal.startsWith(proposalPrefix(level)) ? { ...state, level } : "not-allowed"
+  return isRight && namesLevel(proposal, level) ? { ...state, level } : "not-allowed"
 }
 
 /**

@@ -15,6 +15,7 @@ import type {
 } from "../types.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { withNextKeys, withoutWraps, withWraps } from "./token-keys.ts"
+import { encodeSendCount } from "../send-count.ts"
 import { publicKeyFromMemberId } from "./member-id.ts"
 
 /**
@@ -142,7 +143,7 @@ function withNewId(
   const doubt = inDoubtWithUnknownHistory("rolled_back", atMs)
   const held: RefreshLock | null =
     lock?.holder === former
-      ? { ...lock, holder: id, doubt: { ...doubt, ...lock.doubt, sends: 2 } }
+      ? { ...lock, holder: id, doubt: { ...doubt, ...lock.doubt, sends: doubt.sends } }
       : lock
   return {
     ...state,
@@ -153,11 +154,17 @@ function withNewId(
 }
 
 /**
- * Creates the in-doubt state for a refresh lock whose history is unknown. It counts as two
- * requests, so that the refresh token is never sent again unless the user agrees.
+ * Creates the in-doubt state for a refresh lock whose history is unknown. Its refresh token is
+ * never sent again unless the user agrees.
  */
 export function inDoubtWithUnknownHistory(cause: CauseCode, atMs: number): InDoubtRefresh {
-  return { cause, spent: false, sinceMs: atMs, sentAtMs: null, sends: 2 }
+  return {
+    cause,
+    spent: false,
+    sinceMs: atMs,
+    sentAtMs: null,
+    sends: encodeSendCount({ type: "unknown" }),
+  }
 }
 
 /**

@@ -9,6 +9,7 @@
  */
 
 import { randomIntBelow, type Random } from "../../base/random.ts"
+import { meaningOf, proposalName } from "../proposal-name.ts"
 import type { ClusterState, EntryOf, MemberId } from "../types.ts"
 import { publicKeyFromMemberId } from "./member-id.ts"
 import { inDoubtWithUnknownHistory } from "./members.ts"
@@ -29,12 +30,9 @@ export function nextRecovery(before: number, random: Random): number {
   return (Math.floor(before / RANDOM_SPAN) + 1) * RANDOM_SPAN + randomIntBelow(random, RANDOM_SPAN)
 }
 
-/** Begins the name of the refresh lock that keeps the old login unused until there is a new one. */
-const AWAITS_LOGIN_PREFIX = "recovery "
-
 /** Returns true if the user chose a new login at a recovery and hasn't logged in yet. */
 export function awaitsLogin({ lock }: Pick<ClusterState, "lock">): boolean {
-  return lock?.proposal.startsWith(AWAITS_LOGIN_PREFIX) === true
+  return lock !== null && meaningOf(lock.proposal).type === "awaits-login"
 }
 
 /** Returns a member's ID in the recovered cluster. */
@@ -81,7 +79,8 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
   const lostMember = others[0]?.id ?? (isRestored ? self : undefined)
   const isRisky = !isHarmless || survivor.dependsOnApi === true
   const isHeld = survivor.awaitsLogin === true && lock === null && isRisky
-  const doubt = { ...inDoubtWithUnknownHistory("left_behind", atMs), ...lock?.doubt, sends: 2 }
+  const unknown = inDoubtWithUnknownHistory("left_behind", atMs)
+  const doubt = { ...unknown, ...lock?.doubt, sends: unknown.sends }
   return {
     ...state,
     incarnation,
@@ -100,7 +99,7 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
             epoch,
             generation: pair.generation,
             holder: named(lostMember),
-            proposal: `${AWAITS_LOGIN_PREFIX}${incarnation}`,
+            proposal: proposalName(String(incarnation), { type: "awaits-login" }),
             replaces: null,
             doubt,
           }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest"
-import { PendingProposals } from "../../../../src/core/refresh/planner/uncommitted.ts"
+import { PendingProposals } from "../../../../src/core/refresh/planner/pending-proposals.ts"
 
 const pendingProposals = (drawn = 0): PendingProposals => new PendingProposals(() => drawn)
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 import { refreshPolicyOf } from "../../../../src/core/refresh/planner/refresh-policy.ts"
-import { RefreshNeeds } from "../../../../src/core/refresh/planner/schedule.ts"
+import { RefreshNeeds } from "../../../../src/core/refresh/planner/needs.ts"
 import { pair } from "../fixtures.ts"
 
 const DAY = 86_400_000

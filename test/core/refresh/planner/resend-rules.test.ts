@@ -7,8 +7,6 @@ import {
   replaceableAtMs,
   resendFromMs,
   secondSendTiming,
-  SENT_BEFORE_CAUSE,
-  UNKNOWN_SENDS,
 } from "../../../../src/core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import { apply } from "../../../../src/core/refresh/state/apply.ts"
@@ -92,8 +90,8 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
   test.each([{ type: "strict" }, { type: "confirm" }, GRACE] as const)(
     "under $type the holder sends nothing again if nobody knows how often the token was sent, or without a doubt",
     (policy) => {
-      expect(from(policy, { sends: UNKNOWN_SENDS }, "resend")).toBeNull()
-      expect(from(policy, { sends: 4, cause: SENT_BEFORE_CAUSE }, "resend")).toBeNull()
+      expect(from(policy, { sends: 2 }, "resend")).toBeNull()
+      expect(from(policy, { sends: 4, cause: "sent_before" }, "resend")).toBeNull()
       expect(resendFromMs(policy, { ...lockInDoubt(), doubt: null }, HEAD, "resend", 0)).toBeNull()
     },
   )

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest"
 
-import { PairInUse, UncommittedPairs } from "../../../../src/core/refresh/planner/uncommitted.ts"
+import { PairInUse } from "../../../../src/core/refresh/planner/pair-in-use.ts"
+import { UncommittedPairs } from "../../../../src/core/refresh/planner/uncommitted.ts"
 import type { ResultEntry, TokenPair } from "../../../../src/core/refresh/types.ts"
 import { LOGIN, pair, result, state } from "../fixtures.ts"
 

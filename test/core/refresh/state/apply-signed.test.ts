@@ -10,7 +10,6 @@ import {
   auditLine,
   newestPosition,
 } from "../../../../src/core/refresh/state/audit-log.ts"
-import { proposalPrefix } from "../../../../src/core/refresh/state/levels.ts"
 import type {
   ClusterState,
   LogEntry,
@@ -40,7 +39,7 @@ function signed(
 ): IgnoredEntryReason | null {
   const mark = { by, atMs: 1_000, after: newestPosition(before.auditLog), ...changes.origin }
   const text = changes.text ?? auditLine(entry, mark, "digest")
-  const context = { index: 99, proposal: `${proposalPrefix(2)}x` }
+  const context = { index: 99, proposal: "level.2.x" }
   const { isSigned = true } = changes
   const { state: after, verdict } = applySigned(
     before,

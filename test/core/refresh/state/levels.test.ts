@@ -1,14 +1,9 @@
 import { expect, test } from "vitest"
 
-import {
-  applyLevel,
-  levelOfProposal,
-  outdatedError,
-  proposalPrefix,
-} from "../../../../src/core/refresh/state/levels.ts"
+import { applyLevel, outdatedError } from "../../../../src/core/refresh/state/levels.ts"
 import { state } from "../fixtures.ts"
 
-function changeLevel(from: number, to: number, proposal = `${proposalPrefix(to)}run.1`) {
+function changeLevel(from: number, to: number, proposal = `level.${to}.run.1`) {
   return applyLevel({ ...state(), level: from }, { type: "level", level: to }, proposal)
 }
 
@@ -29,15 +24,6 @@ test.each([
 
 test("an entry raises the level only if the name of its proposal says so", () => {
   expect(changeLevel(1, 2, "run.1")).toBe("not-allowed")
-})
-
-test.each([
-  ["level.2.run.1", 2],
-  ["level.12.run.1", 12],
-  ["run.1", null],
-  ["run.level.2.1", null],
-])("the proposal %s announces the level %s", (proposal, level) => {
-  expect(levelOfProposal(proposal)).toBe(level)
 })
 
 test("an outdated program names the release that it needs, if that is known", () => {
