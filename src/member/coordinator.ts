@@ -69,6 +69,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     },
     status: () => member.status(),
     subscribe: (listener) => loginRunner.subscribe(listener),
+    watchStatus: (listener) => loginRunner.changes.subscribe(listener),
     suspend: async () => {
       member.pauseForSleep()
       await gracefulLeave.prepareFor("sleep", isRefreshingAtStorage)

@@ -6,7 +6,7 @@
  * parts in `refresh/` from them.
  */
 
-import { Announcer } from "../core/base/announcer.ts"
+import { Announcer, ChangeNotifier } from "../core/base/announcer.ts"
 import type { QuorateError } from "../core/base/errors.ts"
 import type { Random } from "../core/base/random.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
@@ -23,7 +23,6 @@ import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../core/refresh/planner/types.ts"
 import type { QueueRank } from "../core/refresh/planner/schedule.ts"
 import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import { loginExpiresSoon, loginExpiryFields } from "../core/status/status.ts"
 import type {
   ClusterState,
   ClockReadings,
@@ -146,6 +145,8 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   readonly #options: LoginRunnerOptions
   readonly #callersToken: ServedToken
   readonly #renewals: TargetRenewals
+  /** See `Coordinator.watchStatus`. */
+  readonly changes: ChangeNotifier = new ChangeNotifier()
   readonly #statusChanges: StatusChanges
   readonly #wakeUpAt: (at: number | null) => void
   /**
@@ -305,6 +306,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     logRetry(log, input, { planner: this.planner, now: () => owner.now() })
     this.#callersToken.announce()
     owner.decided()
+    this.changes.notify()
     this.#wakeUpAt(this.planner.nextWakeAt)
     this.#laterWakeUpAt(this.planner.laterWakeAt)
   }
@@ -389,12 +391,8 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   }
 
   #tokenChanged(token: CurrentToken | null): void {
-    const { clock, owner, stateMachine } = this.#options
     this.emit({ type: "token", token })
-    if (!this.isHeard) return
-    if (loginExpiresSoon(loginExpiryFields(stateMachine.state, token), clock.wallMs()))
-      this.emit({ type: "status", status: owner.status() })
-    owner.tokenGiven()
+    if (this.isHeard) this.#options.owner.tokenGiven()
   }
 
   /** The present stage, and since when it holds. */
@@ -408,6 +406,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
    */
   updateStage(): void {
     this.#statusChanges.rememberLock(this.#options.stateMachine)
+    this.changes.notify()
     if (this.isHeard && !this.#isClosed) this.#statusChanges.reportChanges()
   }
 

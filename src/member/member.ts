@@ -107,7 +107,10 @@ export class Member {
         if (key !== undefined) peers.refused(reason, key)
         login.loginRunner.updateStage()
       },
-      unreachable: (key, codes) => peers.dialFailed(key, codes),
+      unreachable: (key, codes) => {
+        peers.dialFailed(key, codes)
+        login.loginRunner.changes.notify()
+      },
       dismissed: (by) => {
         if (membership.trust.believesRemovalBy(by)) membership.end()
         return membership.isRemoved ? login.finalResults.pairs : Promise.resolve([])
@@ -121,6 +124,7 @@ export class Member {
   #receive(handle: () => void): void {
     try {
       handle()
+      this.login.loginRunner.changes.notify()
     } catch (error) {
       if (!isQuorateError(error) || error.kind !== "store") throw error
       this.stop(error)

@@ -77,6 +77,8 @@ async function revoked(
 }
 
 export interface PendingRevocationsOptions {
+  /** Called when a revocation was added or has ended. */
+  readonly changed: () => void
   readonly clock: Clock
   readonly crypto: Crypto
   readonly hasStandby: (() => boolean) | undefined
@@ -306,6 +308,7 @@ export class PendingRevocations {
   #write(logins: readonly PendingRevocation[]): void {
     const { crypto, identity, storage } = this.#options
     this.#logins = logins
+    this.#options.changed()
     this.#pauseMs = PAUSE_MS
     const stored = logins.map((login) => ({ ...login, secret: toReleasedSecret(login.secret) }))
     const seal = (): Uint8Array =>

@@ -3,6 +3,7 @@
  * stages themselves are derived by core/status/status.ts.
  */
 
+import { BAD_NEWS_AFTER_MS, isBadNews } from "../core/status/bad-news.ts"
 import {
   deriveStage,
   type Stage,
@@ -24,16 +25,6 @@ export interface StageInput extends Omit<StageView, "lockSinceMs"> {
 export interface StageSince extends DerivedStage {
   /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
   readonly sinceMs: number
-}
-
-/**
- * Announce bad news only after it has lasted this long (ms). A machine that wakes from a long sleep
- * lacks its quorum, then the leader's response, then its token, all within a moment.
- */
-const BAD_NEWS_AFTER_MS = 250
-
-function isBadNews({ stage }: DerivedStage): boolean {
-  return stage === "connecting" || stage === "relogin"
 }
 
 /** An election among connected voters is routine, so it isn't shown as the loss of the quorum. */

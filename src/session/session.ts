@@ -25,7 +25,7 @@ import type {
   ExportTarget,
 } from "../core/ports/commands.ts"
 import type { Epoch } from "../core/refresh/types.ts"
-import type { ClusterStatus, Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
+import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
 import { checkGetTokenOptions, checkLoginOptions } from "./check-options.ts"
 import type { ServedInvitation } from "./device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
@@ -131,10 +131,6 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     }
     const getToken = (requirement?: GetTokenOptions): Promise<Token> => this.getToken(requirement)
     return obtainIdToken({ ...this.#parts, getToken }, options)
-  }
-
-  status(): ClusterStatus {
-    return this.#parts.coordinator.status()
   }
 
   login(options?: LoginOptions): Promise<Token>

@@ -11,7 +11,12 @@ import {
   sessionClosed,
 } from "../core/base/errors.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
-import { type CoordinatorEvent, type CurrentToken, tokenFor } from "../core/ports/coordinator.ts"
+import {
+  type ClusterStatus,
+  type CoordinatorEvent,
+  type CurrentToken,
+  tokenFor,
+} from "../core/ports/coordinator.ts"
 import { needsLoginFirst } from "../core/status/fail-fast.ts"
 import { callListener } from "./call-listener.ts"
 import {
@@ -21,6 +26,7 @@ import {
 } from "./check-options.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
+import { StatusFeed } from "./status-feed.ts"
 import { loginRequired, noValidToken, witnessHasNoTokens } from "./token-errors.ts"
 import { type FeedParts, type TokenCall, TokenFeed } from "./token-feed.ts"
 import { tokenForCaller, bestTokenWhileRateLimited, isSameToken, tokenFits } from "./token-match.ts"
@@ -41,8 +47,10 @@ type Parts = FeedParts & Pick<SessionDependencies, "origins" | "via">
 export class TokenSession {
   readonly #parts: Parts
   readonly #feed: TokenFeed
+  readonly #status: StatusFeed
   readonly #fetch: typeof fetch
-  readonly #listeners = new Set<(event: SessionEvent) => void>()
+  /** Each listener, with the function that ends its `status` events. */
+  readonly #listeners = new Map<(event: SessionEvent) => void, () => void>()
   readonly #unsubscribe: () => void
   #isClosed = false
   /** The last token whose use the member was told about, and when that was, by the uptime clock. */
@@ -52,7 +60,11 @@ export class TokenSession {
   constructor(parts: Parts) {
     this.#parts = parts
     this.#feed = new TokenFeed(parts)
+    this.#status = new StatusFeed(parts)
     this.#fetch = fetchWith(this, parts.origins)
+    // Frameworks such as React call these two without their session.
+    this.status = this.status.bind(this)
+    this.subscribe = this.subscribe.bind(this)
     this.#unsubscribe = parts.coordinator.subscribe((event) => this.#happened(event))
   }
 
@@ -66,6 +78,7 @@ export class TokenSession {
   protected end(closed: QuorateError): void {
     this.#isClosed = true
     this.#unsubscribe()
+    this.#status.close()
     this.#feed.close(closed)
   }
 
@@ -81,9 +94,20 @@ export class TokenSession {
     return this.#fetch(input, init)
   }
 
+  status(): ClusterStatus {
+    return this.#status.current()
+  }
+
   subscribe(listener: (event: SessionEvent) => void): () => void {
-    this.#listeners.add(listener)
-    return () => void this.#listeners.delete(listener)
+    if (!this.#listeners.has(listener)) this.#listeners.set(listener, this.#followStatus(listener))
+    return () => {
+      this.#listeners.get(listener)?.()
+      this.#listeners.delete(listener)
+    }
+  }
+
+  #followStatus(listener: (event: SessionEvent) => void): () => void {
+    return this.#status.subscribe((status) => callListener(listener, { type: "status", status }))
   }
 
   /** @param isConfirmed true if this call has already waited for the coordinator to catch up. */
@@ -170,7 +194,9 @@ export class TokenSession {
 
   #subscribeFor(target: TokenTarget | null, listener: (event: SessionEvent) => void): () => void {
     let lastToken = this.#feed.current(target)
-    return this.#parts.coordinator.subscribe((event) => {
+    const stopStatus = this.#followStatus(listener)
+    const stopOthers = this.#parts.coordinator.subscribe((event) => {
+      if (event.type === "status") return
       if (event.type !== "token") return callListener(listener, event)
       const token = tokenFor(event.token, target)
       // The login may have no token for this target yet. That does not mean that the login is
@@ -182,12 +208,16 @@ export class TokenSession {
         token: token && publicToken(token, this.#sourceOf(token), this.#parts.clock),
       })
     })
+    return () => (stopStatus(), stopOthers())
   }
 
   #happened(event: CoordinatorEvent): void {
     this.#feed.notify(event)
+    this.#status.notify(event)
+    if (event.type === "status") return
     const outEvent = event.type === "token" ? this.#eventOf(event.token) : event
-    if (outEvent !== null) for (const listener of this.#listeners) callListener(listener, outEvent)
+    if (outEvent === null) return
+    for (const listener of this.#listeners.keys()) callListener(listener, outEvent)
   }
 
   /** Returns the event for subscribers, or null if only another target's token is new. */

@@ -151,10 +151,14 @@ export interface Session {
    * @throws QuorateError `INVALID_OPTIONS`.
    */
   for(target: TokenTarget): TargetSession
-  /** Returns the current state of the login and its devices. */
-  status(): ClusterStatus
+  /**
+   * Returns the current state of the login and its devices. It is the same object until something
+   * changes; only `lastSeen` and `leaderSeenAt` are updated in place. Like `subscribe`, it can be
+   * passed on unbound.
+   */
+  status(this: void): ClusterStatus
   /** Calls the listener with each {@link SessionEvent}. @returns a function that unsubscribes. */
-  subscribe(listener: (event: SessionEvent) => void): () => void
+  subscribe(this: void, listener: (event: SessionEvent) => void): () => void
   /**
    * Like `fetch`, but adds the access token. After a 401 it refreshes and retries once, provided
    * that the request body can be read again. Set the option `origins`, or any URL gets the token.

@@ -15,3 +15,8 @@ export class Announcer<Event> {
     for (const listener of this.#listeners) listener(event)
   }
 }
+
+/** Tells its listeners that something may have changed. They look for themselves. */
+export class ChangeNotifier extends Announcer<void> {
+  readonly notify = (): void => this.emit()
+}

@@ -45,6 +45,13 @@ export interface StageDescription {
    * even if `silent` is true. Absent if nothing is advised, or if there is a `button`.
    */
   readonly advice?: {
+    /**
+     * What is advised, so that the application can offer a button: `add-fallback` (a witness or a
+     * standby login), `fix-storage` (`storageWitness` in the status names the problem), `invite` (a
+     * second device), `finish-setup` (keep the devices on), `meet` (have two devices on at once),
+     * or `stay-near` (the storage serves two other devices). Later releases may add codes.
+     */
+    readonly code: Precaution["type"]
     /** Says what to do before this device needs it. */
     readonly text: string
     /** Present if a standby login is one way to do that. */
@@ -74,7 +81,11 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
       action: showsAction(status) ? storageAction(storageProblem, texts) : null,
     }),
     ...(first !== undefined && {
-      advice: { ...banner.advice, text: describePrecaution(status, first, texts) },
+      advice: {
+        ...banner.advice,
+        code: first.type,
+        text: describePrecaution(status, first, texts),
+      },
     }),
   }
 }
@@ -165,9 +176,10 @@ function fallbackOf(
 ): Pick<StageDescription, "advice"> {
   const [first] = advice.precautions
   if (first?.type !== "add-fallback") return {}
-  if (!first.allowsStandby) return { advice: { text: texts.witnessAdvice } }
+  const code = first.type
+  if (!first.allowsStandby) return { advice: { code, text: texts.witnessAdvice } }
   const warning = standbyWarningOf(status, texts)
-  return { advice: { text: texts.standbyAdvice, button: "standby-login", warning } }
+  return { advice: { code, text: texts.standbyAdvice, button: "standby-login", warning } }
 }
 
 /** Returns whole sentences, which name no command. */

@@ -6,7 +6,7 @@
  */
 
 import { expiryDateMs } from "../../core/base/expiry.ts"
-import { Announcer } from "../../core/base/announcer.ts"
+import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import {
@@ -25,6 +25,7 @@ import type {
   CurrentToken,
 } from "../../core/ports/coordinator.ts"
 import { type Demand, isSameVersion } from "../../core/refresh/types.ts"
+import { isSameStage, isStatusNews } from "../../core/status/compare.ts"
 
 export interface IpcClientOptions {
   readonly link: IpcLink
@@ -58,6 +59,7 @@ const SILENT_AFTER_MS = 2_000
 
 export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinator {
   readonly #options: IpcClientOptions
+  readonly #changes = new ChangeNotifier()
   #view: PrimaryView
   #cancelAsking: (() => void) | null = null
   /** The uses of a token that the primary process doesn't know yet. */
@@ -132,6 +134,10 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     return this.#knownStatus()
   }
 
+  watchStatus(listener: () => void): () => void {
+    return this.#changes.subscribe(listener)
+  }
+
   #knownStatus(): ClusterStatus {
     const since = this.#options.link.waitingSinceMs
     const silent = since !== null && performance.now() - since > SILENT_AFTER_MS
@@ -146,7 +152,10 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     return Promise.resolve()
   }
 
-  /** Asks for changes that the primary process doesn't send by itself, such as another leader. */
+  /**
+   * Asks for what the primary process doesn't send by itself: when its peers were last heard, and
+   * up to 0.8.0 most changes within a stage.
+   */
   #askForStatus(): void {
     const { clock, link } = this.#options
     if (this.#closed || link.waitingSinceMs !== null) return
@@ -170,10 +179,10 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     if (!sameToken(before.token, view.token)) {
       this.emit({ type: "token", token: view.token })
     }
-    const { stage, cause } = before.status
-    if (stage !== view.status.stage || cause !== view.status.cause) {
+    if (!isSameStage(before.status, view.status))
       this.emit({ type: "status", status: this.#knownStatus() })
-    }
+    // A watcher reads the status, which asks for another view. So an equal view must end that.
+    else if (isStatusNews(before.status, view.status)) this.#changes.notify()
   }
 
   #primaryLost(): void {

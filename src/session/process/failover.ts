@@ -5,7 +5,7 @@
  * primary process.
  */
 
-import { Announcer } from "../../core/base/announcer.ts"
+import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import { QuorateError, sessionClosed } from "../../core/base/errors.ts"
 import { isSameTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
@@ -40,6 +40,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   readonly #clock: Clock
   readonly #leave: () => Promise<void>
   readonly #waiters = new Set<Waiter>()
+  readonly #changes = new ChangeNotifier()
   #current: Coordinator | null = null
   /**
    * True until the current primary process has caught up with what the last one reported. See
@@ -83,7 +84,11 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#current = coordinator
     this.#mayBeBehind = true
     this.#stageOfLastPrimary = this.#lastReported
-    this.#unsubscribe = coordinator.subscribe((event) => this.#passOn(event))
+    const stops = [
+      coordinator.subscribe((event) => this.#passOn(event)),
+      coordinator.watchStatus?.(this.#changes.notify),
+    ]
+    this.#unsubscribe = () => stops.forEach((stop) => stop?.())
     const token = this.token()
     this.#passOn({ type: "token", token })
     this.emit({ type: "status", status: this.status() })
@@ -187,6 +192,10 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
         ? this.#statusWithoutPrimary(this.#trouble)
         : this.#atLeastLastReported(current),
     )
+  }
+
+  watchStatus(listener: () => void): () => void {
+    return this.#changes.subscribe(listener)
   }
 
   async close(): Promise<void> {

@@ -7,7 +7,7 @@
  * carries them out. Nothing here touches a file or a real clock, because the simulator runs it too.
  */
 
-import { Announcer } from "../../core/base/announcer.ts"
+import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import { omitUndefined } from "../../core/base/defined.ts"
 import { sessionClosed } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
@@ -56,6 +56,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
   readonly #observer: Observer
   readonly #idleUse: StandbyKeepAlive
   readonly #unsubscribe: () => void
+  readonly #changes = new ChangeNotifier()
   /** The open demands that the standby login has got. */
   #forwarded = new WeakSet<Demand>()
   #announcedToken: CurrentToken | null = null
@@ -190,6 +191,11 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     return this.#merged(this.#options.shared.status())
   }
 
+  watchStatus(listener: () => void): () => void {
+    const stops = [this.#changes.subscribe(listener), this.#options.shared.watchStatus?.(listener)]
+    return () => stops.forEach((stop) => stop?.())
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     this.#unsubscribe()
@@ -253,6 +259,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
         this.#announceStatus(event)
         this.#forwardDemands()
         this.#watchWhileWaiting()
+        this.#changes.notify()
       }
     } finally {
       this.#updates.length = 0

@@ -310,6 +310,10 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return this.#login.subscribe(listener)
   }
 
+  watchStatus(listener: () => void): () => void {
+    return this.#login.changes.subscribe(listener)
+  }
+
   /**
    * Waits for the response to a refresh that this process has started, because no other process
    * could hand it in.

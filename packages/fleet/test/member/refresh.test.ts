@@ -113,18 +113,6 @@ test("a fleet whose server rejected an early refresh asks again only when the to
   expect(fleet.world.server.counts.posts).toBe(2)
 })
 
-test("subscribers of a fleet's login get a status with each new token while the login ends within a week", async () => {
-  const fleet = new Fleet({ processes: 1 })
-  await fleet.logIn({ refreshExpiresInSeconds: 86_400 })
-  const events: string[] = []
-  fleet.login(0).subscribe(({ type }) => void events.push(type))
-  events.length = 0
-
-  await fleet.logIn({ refreshExpiresInSeconds: 86_400 })
-
-  expect(events).toEqual(["token", "status"])
-})
-
 test("subscribers of a fleet's login hear that it has stopped in their process", async () => {
   const fleet = new Fleet({ processes: 2 })
   await fleet.logIn()

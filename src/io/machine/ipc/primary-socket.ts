@@ -11,7 +11,12 @@ import { rmSync } from "node:fs"
 import { createServer, type Server, type Socket } from "node:net"
 
 import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
-import type { Coordinator, CoordinatorEvent } from "../../../core/ports/coordinator.ts"
+import type {
+  ClusterStatus,
+  Coordinator,
+  CoordinatorEvent,
+} from "../../../core/ports/coordinator.ts"
+import { isSameStage, isStatusNews } from "../../../core/status/compare.ts"
 import { CallerSettings } from "../caller-settings.ts"
 import { isCommandProcess } from "../../http/proxy.ts"
 import { encodeFrame, FrameDecoder } from "../../wire/frame.ts"
@@ -166,12 +171,22 @@ class PrimaryServer {
   #news: PrimaryFrame[] = []
   #newsTimer: NodeJS.Timeout | undefined
   #pushing = false
+  readonly #unwatch: (() => void) | undefined
+  #lookTimer: NodeJS.Timeout | undefined
+  /** The status that all IPC clients have. Null if they may have different ones. */
+  #sent: ClusterStatus | null = null
+  /** The status of the last `status` event. */
+  #announced: ClusterStatus | null = null
 
   constructor(coordinator: Coordinator, old: () => void, secret: Uint8Array | null) {
     this.#coordinator = coordinator
     this.#onOldIpcClient = old
     this.#secret = secret
     this.#unsubscribe = coordinator.subscribe((event) => this.#onEvent(event))
+    this.#unwatch = coordinator.watchStatus?.(() => {
+      if (this.#connections.size === 0) return
+      this.#lookTimer ??= setTimeout(() => this.#look(), NEWS_MS).unref()
+    })
   }
 
   get clients(): number {
@@ -198,6 +213,8 @@ class PrimaryServer {
 
   close(): void {
     this.#unsubscribe()
+    this.#unwatch?.()
+    clearTimeout(this.#lookTimer)
     this.#sendNews()
     for (const connection of this.#connections) connection.close()
   }
@@ -210,7 +227,23 @@ class PrimaryServer {
     }
   }
 
+  /** Sends a change that came without an event. */
+  #look(): void {
+    this.#lookTimer = undefined
+    const status = this.#coordinator.status()
+    // A new stage gets its event once it has lasted.
+    if (this.#announced !== null && !isSameStage(this.#announced, status)) return
+    if (isStatusNews(this.#sent, status)) this.#broadcast()
+  }
+
+  #viewForOne(): PrimaryView {
+    const view = this.#view()
+    if (isStatusNews(this.#sent, view.status)) this.#sent = null
+    return view
+  }
+
   #onEvent(event: CoordinatorEvent): void {
+    if (event.type === "status") this.#announced = event.status
     // An IPC client that allows a single attempt waits for the one with its own settings.
     if (event.type === "attempt" && this.#settings?.attempted(event) === true) return
     if (event.type === "member" || event.type === "attempt") this.#news.push(event)
@@ -224,22 +257,27 @@ class PrimaryServer {
     queueMicrotask(() => this.#sendNews())
   }
 
+  #sendNews(): void {
+    if (this.#newsTimer !== undefined || this.#pushing) this.#broadcast()
+  }
+
   /**
    * Sends everything new to each IPC client in one write. Thirty IPC clients that wake up twice
    * would delay each other.
    */
-  #sendNews(): void {
+  #broadcast(): void {
     clearTimeout(this.#newsTimer)
-    if (this.#newsTimer === undefined && !this.#pushing) return
     this.#newsTimer = undefined
     this.#pushing = false
     const news = this.#news
     this.#news = []
     if (this.clients === 0) return
+    const view = this.#view()
+    this.#sent = view.status
     // An IPC client that hears of a member looks at its status, so that must be up to date by then.
     const frames = [
       ...news.filter(({ type }) => type !== "member"),
-      { type: "view", view: this.#view() } as const,
+      { type: "view", view } as const,
       ...news.filter(({ type }) => type === "member"),
     ].map(encodeFrame)
     const bytes = Buffer.concat(frames)
@@ -275,7 +313,7 @@ class PrimaryServer {
     const problem = versionProblem(this.#greeting, greeting)
     if (problem !== null) return from.refuse(problem, proof)
     from.welcomed = true
-    from.send({ type: "welcome", ...this.#greeting, view: this.#view(), ...proof })
+    from.send({ type: "welcome", ...this.#greeting, view: this.#viewForOne(), ...proof })
     if (greeting.level === 0) this.#onOldIpcClient()
   }
 
@@ -287,7 +325,7 @@ class PrimaryServer {
         throw new QuorateError("HOST_BUSY", "retryable", message)
       }
       const result = await this.#perform(call)
-      to.send({ type: "answer", id, ...result, view: this.#view() })
+      to.send({ type: "answer", id, ...result, view: this.#viewForOne() })
     } catch (error) {
       to.send({ type: "failed", id, failure: failureToSend(error) })
     } finally {

@@ -9,7 +9,7 @@ import { sanitizeLine, isQuorateError, type QuorateError, storeError } from "#ba
 import { retryPauseMs } from "#base/random"
 import { withTimeoutOrNull } from "#base/wait"
 import { outdatedError } from "#admin/errors"
-import type { ClusterOptions, Session, SessionEvent } from "#api/types"
+import type { ClusterOptions, ClusterStatus, Session, SessionEvent } from "#api/types"
 import { systemClock } from "#internal/io/machine/clock"
 import { setServiceVariables } from "../../service/files.ts"
 import { stopService } from "../../service/system.ts"
@@ -18,6 +18,7 @@ import { waitForAbort, type Context } from "../../context.ts"
 import { failsAgainAfterRestart, Interrupted } from "../../exit.ts"
 import { describeFailure, cliUsageError } from "../../failure.ts"
 import { type JsonObject, statusJson, unixSeconds } from "#plugin/json"
+import { loginExpiresSoon } from "#plugin/status"
 import { reloadAtHangup } from "../../run-command.ts"
 import type { Output } from "../../terminal/output.ts"
 import { syncProgramsOnNewLogin } from "../../programs-after-login.ts"
@@ -202,8 +203,18 @@ export async function host(session: Session, context: Context, tell: Tell): Prom
   // Until the member has found the others, it always reports that too few devices can be reached.
   // Leave those reports out.
   let isSettled = false
+  // Most changes of the status are no news for a log, or have an event of their own.
+  let lastSummary = ""
+  const tellStatus = (status: ClusterStatus): void => {
+    const { cause, fallbackAdvice, loginEndsAt, stage, standby, storageWitness } = status
+    const endsAt = loginExpiresSoon(status, Date.now()) && loginEndsAt
+    const summary = [stage, cause, standby, fallbackAdvice, storageWitness, endsAt].join()
+    if (summary !== lastSummary) tell(printedEvent({ type: "status", status }, nameOf))
+    lastSummary = summary
+  }
   const unsubscribe = session.subscribe((event) => {
-    if (isSettled || event.type !== "status") tell(printedEvent(event, nameOf))
+    if (event.type !== "status") tell(printedEvent(event, nameOf))
+    else if (isSettled) tellStatus(event.status)
     // End the process, so that its supervisor can start it again. Otherwise it would look alive
     // although its member has stopped.
     const cause = event.type === "status" ? event.status.cause : null
@@ -220,7 +231,7 @@ export async function host(session: Session, context: Context, tell: Tell): Prom
   const end = AbortSignal.any([signal, failed.signal])
   await waitForClusterState(session, end).catch(() => false)
   isSettled = true
-  tell(printedEvent({ type: "status", status: session.status() }, nameOf))
+  tellStatus(session.status())
   await waitForAbort(end)
   unsubscribe()
   stop()
