@@ -6,13 +6,15 @@
 
 import { noise } from "@chainsafe/libp2p-noise"
 import { yamux } from "@chainsafe/libp2p-yamux"
-import { generateKeyPairFromSeed, publicKeyFromRaw } from "@libp2p/crypto/keys"
-import type { Connection, Libp2p, MessageStream } from "@libp2p/interface"
+import { privateKeyFromRaw, publicKeyFromRaw } from "@libp2p/crypto/keys"
+import type { Connection, Libp2p, MessageStream, PrivateKey } from "@libp2p/interface"
 import { peerIdFromPublicKey } from "@libp2p/peer-id"
 import { tcp } from "@libp2p/tcp"
 import { createLibp2p } from "libp2p"
 
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
+import { concat } from "../crypto/aead.ts"
+import { privateKey, publicBytes } from "../crypto/keys.ts"
 import { noiseCrypto } from "./noise-crypto.ts"
 import type { MemberGater } from "./gater.ts"
 import { cannotListen, type TcpComponents, TcpService } from "./tcp-service.ts"
@@ -82,7 +84,7 @@ export async function startNode(options: NodeOptions): Promise<Node> {
   const { connections, pending, perSecond } = options.limits ?? MEMBER_LIMITS
   const { gater, listen } = options
   const node = await createLibp2p({
-    privateKey: await generateKeyPairFromSeed("Ed25519", options.signingSeed),
+    privateKey: nodeKey(options.signingSeed),
     transports: [
       tcp({ inboundSocketInactivityTimeout: NEVER_MS, outboundSocketInactivityTimeout: NEVER_MS }),
     ],
@@ -132,6 +134,14 @@ export async function startNode(options: NodeOptions): Promise<Node> {
   if (listen.length === 0 || failures.length < listen.length) return node
   await stopNode(node)
   throw cannotListen(listen, failures[0]?.reason)
+}
+
+/**
+ * libp2p's `generateKeyPairFromSeed` derives the public key in JavaScript, and first builds a table
+ * for the curve, which takes longer than Node's own start.
+ */
+function nodeKey(seed: Uint8Array): PrivateKey {
+  return privateKeyFromRaw(concat(seed, publicBytes(privateKey("Ed25519", seed))))
 }
 
 /**
