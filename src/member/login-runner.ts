@@ -202,7 +202,14 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       stateMachine,
     })
     const demand = (wanted: Demand): void => targets.demand(wanted)
-    this.#renewals = new TargetRenewals({ clock, demand, random, rank, stateMachine })
+    this.#renewals = new TargetRenewals({
+      clock,
+      demand,
+      postponedUntilMs: () => planner.postponedUntilMs,
+      random,
+      rank,
+      stateMachine,
+    })
     this.#statusChanges = new StatusChanges(
       clock,
       () => owner.stageInput(),

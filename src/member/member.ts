@@ -201,8 +201,6 @@ export class Member {
     // An earlier sleep that is noticed only now must not count as the end of this one.
     this.context.sleep.check()
     this.#parts.log?.info("the machine is about to sleep")
-    // The application announces sleeps, so it will also announce the next one.
-    this.#parts.run.handsOver = true
     this.login.loginRunner.effectRunner.pauseForSleep()
   }
 

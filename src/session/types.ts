@@ -328,7 +328,8 @@ export interface Session {
    * Prepares for system sleep. Waits for the response to a refresh in progress, which would
    * otherwise be lost, starts no new refresh, and hands this member's vote to one that stays awake.
    * Resolves within 5 s and never rejects. On Linux with logind, quorate detects sleep
-   * automatically. On other systems, call this from the application's power events.
+   * automatically. On other systems, call this from the application's power events. It is best
+   * effort, because the system may sleep or disconnect first.
    *
    * @example Electron's main process
    * ```ts

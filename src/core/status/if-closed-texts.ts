@@ -39,12 +39,15 @@ const EN = {
     whose: "{account} at {server}",
     nameless: "Login at {server}",
     successors: "If {self} closes now, {devices} takes over.",
+    afterHandOver: "If quorate quits on {self} now, {devices} takes over.",
+    mayBeCutOff:
+      "If quorate quits on {self} now, {devices} can take over. A sleep may leave no time for that, and tokens then can't be refreshed until {self} is back.",
     absentSuccessors: "If {self} closes now, {devices} can continue with the storage witness.",
     later:
       "If {self} closes now, no device can take over until {time}. After that, {devices} takes over.",
     soon: "If {self} closes now, {devices} can't take over yet. Wait a moment.",
     noSuccessor: "If {self} closes now, no device can take over",
-    vanishes: "If {devices} loses power, tokens can't be refreshed until it is back.",
+    vanishes: "If {devices} loses power or its network, refreshes stop until it is back.",
     or: " or ",
   },
   /** The end of the sentence `noSuccessor`, for each cause. */
@@ -55,8 +58,9 @@ const EN = {
     reader: ", because no other device may refresh.",
     in_doubt: ", because it is unknown whether the last refresh worked.",
     no_quorum: ", because too few devices are connected.",
-    no_signal: " until it is back, because this system gives no notice before it goes to sleep.",
-  } satisfies Readonly<Record<Exclude<OutlookCause, "behind" | "refreshing">, string>>,
+  } satisfies Readonly<
+    Record<Exclude<OutlookCause, "behind" | "no_signal" | "refreshing">, string>
+  >,
 }
 
 type OutlookTexts = typeof EN
@@ -66,11 +70,14 @@ const ZH: OutlookTexts = {
     whose: "{account}（{server}）",
     nameless: "{server} 上的登录",
     successors: "如果{self}现在关闭，{devices} 会接手。",
+    afterHandOver: "如果{self}上的 quorate 现在退出，{devices} 会接手。",
+    mayBeCutOff:
+      "如果{self}上的 quorate 现在退出，{devices} 可以接手。进入睡眠时可能来不及交接，那样在{self}恢复之前令牌无法续期。",
     absentSuccessors: "如果{self}现在关闭，{devices} 可以借助存储见证节点继续。",
     later: "如果{self}现在关闭，还没有设备会接手。{time} 以后 {devices} 会接手。",
     soon: "如果{self}现在关闭，{devices} 还不能接手，但很快就可以。",
     noSuccessor: "如果{self}现在关闭，没有设备会接手",
-    vanishes: "如果{devices}突然断电，在它恢复之前令牌无法续期。",
+    vanishes: "如果{devices}突然断电或断网，在它恢复之前令牌无法续期。",
     or: " 或 ",
   },
   causes: {
@@ -80,7 +87,6 @@ const ZH: OutlookTexts = {
     reader: "：其他设备无权刷新。",
     in_doubt: "：上次刷新尚无定论。",
     no_quorum: "：在线的设备太少。",
-    no_signal: "，直到它恢复：此系统在睡眠前不会通知。",
   },
 }
 
@@ -126,10 +132,13 @@ export function describeOutlook(
   const atRisk = successors.length === 0 ? [] : irreplaceable
   // With a storage witness, a successor needn't be connected.
   const isAnyAbsent = successors.some((id) => !candidates.includes(id))
+  // Only an orderly exit is sure to leave time for a hand-over.
+  const needsHandOver = members.some(({ id, self }) => self && irreplaceable.includes(id))
+  const usual = needsHandOver ? sentences.afterHandOver : sentences.successors
   return {
     closes:
       cause === null
-        ? fill(isAnyAbsent ? sentences.absentSuccessors : sentences.successors, successors)
+        ? fill(isAnyAbsent ? sentences.absentSuccessors : usual, successors)
         : fill(sentenceOf(cause, from !== null, { causes, sentences }), candidates),
     vanishes: atRisk.length === 0 ? null : fill(sentences.vanishes, atRisk),
   }
@@ -141,6 +150,7 @@ export function describeOutlook(
  */
 function sentenceOf(cause: string, isDated: boolean, { causes, sentences }: OutlookTexts): string {
   if (isDated) return sentences.later
+  if (cause === "no_signal") return sentences.mayBeCutOff
   if (cause === "behind" || cause === "refreshing") return sentences.soon
   const why = Object.entries(causes).find(([name]) => name === cause)?.[1]
   return `${sentences.noSuccessor}${why ?? "."}`

@@ -29,7 +29,7 @@ export type OutlookCause =
   | "behind" // the others don't have the whole log yet; they can carry on in a moment
   | "reader" // none of the others may refresh
   | "no_quorum" // too few of the others are connected to decide anything
-  | "no_signal" // this device has the deciding vote, and isn't told by its system before it sleeps; the application has to call `suspend`
+  | "no_signal" // this device has the deciding vote, and its system may sleep or disconnect before it has handed that over
 
 export interface Outlook {
   /** The members that can continue if this one closes now. Empty if there are none. */

@@ -26,6 +26,8 @@ export interface SleepWatcher {
 }
 
 const BUS = "/run/dbus/system_bus_socket"
+/** Exists while NetworkManager runs. */
+const NETWORK_MANAGER = "/run/NetworkManager"
 const SIGNAL = /Manager\.PrepareForSleep \(true,?\)$/
 const LISTEN = `command -v gdbus >/dev/null || exit 1
 ${scriptUntilParentExits("gdbus monitor --system --dest org.freedesktop.login1 --object-path /org/freedesktop/login1")}`
@@ -46,15 +48,16 @@ const INHIBIT = [
 const RETRY_MS = { min: 1_000, max: 60_000 }
 
 /**
- * True on Linux, where logind tells this process before the machine sleeps. A Linux without logind
- * also counts, because it is a server or a container, which is shut down rather than put to sleep.
- * A Linux inside Windows doesn't count, because it sleeps together with Windows.
+ * True if the system leaves a member time to hand over before a sleep. Linux does so through logind.
+ * Without logind it is a server or a container, which is shut down rather than put to sleep.
  *
- * Where this is false, only an application can know that the machine will sleep, and has to call
- * `suspend()`.
+ * NetworkManager disconnects as soon as logind announces the sleep (`do_sleep_wake` in its
+ * `nm-manager.c`). macOS and Windows don't wait for an application's `suspend()`, and a Linux inside
+ * Windows sleeps together with it. A hand-over is tried there too, but may come too late.
  */
-export function receivesSleepNotifications(): boolean {
-  return process.platform === "linux" && !isWsl()
+export function leavesTimeBeforeSleep(): boolean {
+  const isCutFirst = tryOrNull(() => existsSync(NETWORK_MANAGER)) === true
+  return process.platform === "linux" && !isWsl() && !isCutFirst
 }
 
 /** @returns a function that ends the watch, and lets the machine sleep. */

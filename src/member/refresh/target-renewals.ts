@@ -21,6 +21,8 @@ export interface TargetRenewalOptions {
    * the new token.
    */
   readonly rank: () => QueueRank
+  /** See `RefreshPlanner.postponedUntilMs`. */
+  readonly postponedUntilMs: () => number
   readonly demand: (demand: Demand) => void
 }
 
@@ -65,7 +67,7 @@ export class TargetRenewals {
 
   #dueMs({ endsAtUptimeMs, lifetimeMs }: OtherTargetToken): number {
     const { random, rank: rankOf } = this.#options
-    const share = refreshLifetimeFraction(rankOf(), random)
+    const share = refreshLifetimeFraction(rankOf(), lifetimeMs, random)
     return endsAtUptimeMs - lifetimeMs * (1 - share)
   }
 
@@ -80,7 +82,11 @@ export class TargetRenewals {
   }
 
   #renew(): void {
-    const { clock, demand, stateMachine } = this.#options
+    const { clock, demand, postponedUntilMs, stateMachine } = this.#options
+    if (postponedUntilMs() > clock.nowMs()) {
+      this.#cancel = clock.timer(postponedUntilMs(), () => this.#renew())
+      return
+    }
     for (const [key, { dueMs, since, target }] of this.#used) {
       if (dueMs > clock.uptimeMs()) continue
       this.#used.delete(key)

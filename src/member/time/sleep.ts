@@ -43,6 +43,8 @@ export class SleepDetector {
    */
   readonly patientClock: Clock
   readonly #slept: () => void
+  /** When each timer takes its next step, on the monotonic clock. */
+  readonly #steps = new Set<{ readonly atMs: number }>()
   #aheadMs: number
   #wokeAtMs = -Infinity
   /**
@@ -94,12 +96,14 @@ export class SleepDetector {
     if (!this.justWoke) this.#reportSleep()
   }
 
-  /** @param lateMs how late a timer fired. */
-  check(lateMs = 0): void {
-    const uptimeMs = this.clock.uptimeMs()
-    const aheadMs = uptimeMs - this.clock.nowMs()
+  /** A timer that is overdue counts, because after a sleep a message may come before it fires. */
+  check(): void {
+    const [uptimeMs, nowMs] = [this.clock.uptimeMs(), this.clock.nowMs()]
+    const aheadMs = uptimeMs - nowMs
     // One sleep makes many timers late. Only the first one counts.
-    const isLate = lateMs > LATE_MS && uptimeMs - lateMs > this.#wokeAtMs
+    const isLate = [...this.#steps].some(
+      ({ atMs }) => nowMs - atMs > LATE_MS && atMs + aheadMs > this.#wokeAtMs,
+    )
     const slept = isLate || aheadMs - this.#aheadMs > SLEPT_MS
     this.#aheadMs = aheadMs
     if (slept) this.#reportSleep()
@@ -122,13 +126,17 @@ export class SleepDetector {
     const arm = (): void => {
       const nowMs = clock.nowMs()
       const stepMs = Math.max(nowMs, Math.min(atMs, next(nowMs, atMs)))
-      cancel = clock.timer(stepMs, () => {
-        this.check(clock.nowMs() - stepMs)
+      const step = { atMs: stepMs }
+      this.#steps.add(step)
+      const cancelStep = clock.timer(stepMs, () => {
+        this.check()
+        this.#steps.delete(step)
         // The sleep may have cancelled this timer.
         if (cancelled) return
         if (stepMs < atMs) arm()
         else fire()
       })
+      cancel = () => (this.#steps.delete(step), cancelStep())
     }
     arm()
     return () => {

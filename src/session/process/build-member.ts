@@ -22,7 +22,7 @@ import { machineLock } from "../../io/machine/lock.ts"
 import { siblingProgramArgument } from "../../io/machine/child-program.ts"
 import { MOVING_LOGIN_FILE, RELEASED_LOGIN_FILE } from "../../io/machine/profile.ts"
 import { sharedPrograms } from "../../io/machine/keys/shared-programs.ts"
-import { receivesSleepNotifications } from "../../io/machine/sleep-signal.ts"
+import { leavesTimeBeforeSleep } from "../../io/machine/sleep-signal.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { currentNetwork } from "../../io/machine/network-name.ts"
 import { packageVersion } from "../../io/machine/version.ts"
@@ -243,7 +243,7 @@ export function buildMember(
     refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
     isShortLived: options.isShortLived,
     // A command exits long before the machine sleeps, so it can always hand over.
-    handsOver: options.isShortLived || receivesSleepNotifications(),
+    handsOver: options.isShortLived || leavesTimeBeforeSleep(),
     makeTicket: options.makeTicket,
     handOut: (login) => handOut(profile, login),
     programs: sharedPrograms(directory.gatewayClients, publicKeyFromMemberId(self)),

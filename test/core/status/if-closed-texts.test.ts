@@ -20,7 +20,6 @@ const closing = (cause: string | null, from: number | null = null): OutlookStatu
 })
 
 test.each([
-  [null, null, "If this laptop closes now, desk takes over."],
   [
     "command",
     5,
@@ -43,6 +42,17 @@ test.each([
   expect(describeOutlook(closing(cause, from), CHINESE).closes).toMatch(/^如果此电脑现在关闭/)
 })
 
+test("a device with the deciding vote promises a hand-over only if quorate quits", () => {
+  const closes = (status: OutlookStatus) => describeOutlook(status, ENGLISH).closes
+
+  expect(closes({ ...closing(null), irreplaceable: [] })).toBe(
+    "If this laptop closes now, desk takes over.",
+  )
+  expect(closes(closing(null))).toBe("If quorate quits on this laptop now, desk takes over.")
+  expect(closes(closing("no_signal"))).toMatch(/desk can take over\. A sleep may leave no time/)
+  expect(describeOutlook(closing("no_signal"), CHINESE).closes).toContain("睡眠")
+})
+
 test("a successor that may be off isn't said to take over now", () => {
   const status = { ...closing(null), members: [MEMBERS[0], { ...MEMBERS[1], connected: false }] }
 
@@ -54,7 +64,9 @@ test("a successor that may be off isn't said to take over now", () => {
 test("the status only mentions a power failure if others would carry on", () => {
   const { vanishes } = describeOutlook(closing(null), ENGLISH)
 
-  expect(vanishes).toBe("If this laptop loses power, tokens can't be refreshed until it is back.")
+  expect(vanishes).toBe(
+    "If this laptop loses power or its network, refreshes stop until it is back.",
+  )
   expect(describeOutlook(closing("alone"), ENGLISH).vanishes).toBeNull()
   expect(describeOutlook({ members: MEMBERS }, ENGLISH).closes).toBe(null)
 })

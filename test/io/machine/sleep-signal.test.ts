@@ -1,8 +1,9 @@
+import fs from "node:fs"
 import os from "node:os"
 
 import { expect, test } from "vitest"
 
-import { receivesSleepNotifications } from "../../../src/io/machine/sleep-signal.ts"
+import { leavesTimeBeforeSleep } from "../../../src/io/machine/sleep-signal.ts"
 import { pretend } from "../../helpers/portable.ts"
 import { replaceIn } from "./imitated.ts"
 
@@ -11,9 +12,18 @@ test.each<[NodeJS.Platform, string, boolean]>([
   ["linux", "5.15.153.1-microsoft-standard-WSL2", false],
   ["darwin", "24.1.0", false],
   ["win32", "10.0.22631", false],
-])("whether a program on %s %s learns of a sleep before it comes: %s", (system, kernel, hears) => {
+])("whether %s %s leaves time before a sleep: %s", (system, kernel, hears) => {
   pretend(system)
   replaceIn(os, { release: () => kernel })
+  replaceIn(fs, { existsSync: () => false })
 
-  expect(receivesSleepNotifications()).toBe(hears)
+  expect(leavesTimeBeforeSleep()).toBe(hears)
+})
+
+test("NetworkManager leaves no time before a sleep", () => {
+  pretend("linux")
+  replaceIn(os, { release: () => "6.8.0-45-generic" })
+  replaceIn(fs, { existsSync: (path: string) => path === "/run/NetworkManager" })
+
+  expect(leavesTimeBeforeSleep()).toBe(false)
 })

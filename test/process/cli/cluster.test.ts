@@ -217,7 +217,7 @@ test(
     const { desk, phone } = await deskAndPhone(one)
     const first = async (): Promise<string> => (await one.run("status", ...desk.at)).stdout
 
-    await expect.poll(first).toMatch(/closes now, phone takes over\./)
+    await expect.poll(first).toMatch(/now, phone (?:takes|can take) over\./)
     desk.host.process.kill("SIGTERM")
     await desk.host.ended
 

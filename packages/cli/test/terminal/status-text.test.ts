@@ -29,8 +29,8 @@ const WELL: ClusterStatus = {
 test("`status` begins with the account, the server, and which device would take over", () => {
   expect(statusText(WELL, look).split("\n")).toEqual([
     "ada@example.com at login.example",
-    "Ready. If this laptop closes now, desk takes over.",
-    "If this laptop loses power, tokens can't be refreshed until it is back.",
+    "Ready. If quorate quits on this laptop now, desk takes over.",
+    "If this laptop loses power or its network, refreshes stop until it is back.",
     "",
     "  token        valid for 42 min",
     "  key          in a file",

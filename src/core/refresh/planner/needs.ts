@@ -10,6 +10,8 @@ import { type QueueRank, Schedule } from "./schedule.ts"
 export interface RefreshNeed extends Omit<Demand, "target"> {
   /** Only a target other than the first needs a token. The current access token is still good. */
   readonly isForOther?: true
+  /** No caller, peer or removal has asked for this refresh. */
+  readonly isScheduled?: true
   /** When the planner abandons the need, on the monotonic clock. */
   readonly untilMs: number
 }
@@ -40,6 +42,20 @@ export class RefreshNeeds {
    */
   get renewsAt(): number | null {
     return this.#schedule.renewsAt
+  }
+
+  /** See {@link Schedule.postponedUntilMs}. */
+  get postponedUntilMs(): number {
+    return this.#schedule.postponedUntilMs
+  }
+
+  /**
+   * Called after a sleep. A token in use that was due before the sleep is scheduled again. The
+   * holder of a refresh lock resends and reports whether or not the token is due.
+   */
+  woke(nowMs: number): void {
+    this.#schedule.woke(nowMs)
+    if (this.#need?.isScheduled === true && this.#schedule.used) this.#need = null
   }
 
   use(nowMs: number): void {
@@ -100,7 +116,8 @@ export class RefreshNeeds {
     const dueMs = this.#schedule.next(this.#need === null ? newest : null, at, queueRank)
     if (newest !== null && dueMs <= at.now) {
       const { epoch, generation } = newest
-      this.#need = { epoch, generation, force: false, untilMs: this.#schedule.triesUntilMs }
+      const untilMs = this.#schedule.triesUntilMs
+      this.#need = { epoch, generation, force: false, isScheduled: true, untilMs }
     }
     return this.#need?.untilMs ?? dueMs
   }

@@ -6,6 +6,7 @@
 
 import { randomBetween, type Random } from "../../base/random.ts"
 import { issueDateErrorMs } from "../issue-date.ts"
+import { isStorageWitness } from "../state/member-id.ts"
 import type { ClockReadings, Lineage, MemberId, MemberInfo, TokenPair } from "../types.ts"
 import type { RefreshPolicy } from "./refresh-policy.ts"
 import type { PlannerOptions } from "./types.ts"
@@ -31,29 +32,57 @@ const TRY_MS = 30_000
 const PAUSE_SHARE = 0.01
 
 /**
+ * A closed laptop runs its programs for a moment now and then. If it fell asleep again during a
+ * refresh, it would keep the refresh lock. So after a sleep, a refresh that no caller waits for is
+ * postponed for this long, in ms.
+ */
+const AWAKE_MS = 120_000
+
+/** Long enough for a device to write its refresh lock to the storage witness, in ms. */
+const APART_GAP_MS = 5_000
+
+/**
  * Members refresh at different moments, in the order of this rank. Usually the first one refreshes,
  * and the other members find the new pair.
  */
 export interface QueueRank {
   readonly rank: number
   readonly of: number
+  /** True if the members may learn of each other's refreshes only by reading a storage witness. */
+  readonly mayBeApart?: boolean
 }
 const ALONE: QueueRank = { rank: 0, of: 1 }
 
 /**
  * The share of its life after which a used token is refreshed: 60 to 75 %, in the order of the
  * members' rank.
+ *
+ * Devices that are apart are due right after each other. Some servers revoke the previous access
+ * token, which the later device serves until it is due and finds the new one in the storage.
  */
-export function refreshLifetimeFraction({ of, rank }: QueueRank, random: Random): number {
+export function refreshLifetimeFraction(
+  { mayBeApart = false, of, rank }: QueueRank,
+  lifetimeMs: number,
+  random: Random,
+): number {
+  if (mayBeApart) return 0.7 + rank * Math.min(APART_GAP_MS / lifetimeMs, 0.05 / of)
   return 0.6 + (0.15 * (rank + randomBetween(random, 0, 1))) / of
 }
 
-/** The leader comes first, because it can decide without asking another member. */
+/**
+ * The leader comes first, because it can decide without asking another member. With a storage
+ * witness, each device may have another leader, so they keep the order of the log.
+ */
 export function queueRankOf(
   self: MemberId,
   leader: MemberId | null,
   members: readonly MemberInfo[],
 ): QueueRank {
+  const devices = members.filter(({ id }) => !isStorageWitness(id))
+  if (devices.length < members.length) {
+    const rank = devices.findIndex(({ id }) => id === self)
+    return { rank: Math.max(rank, 0), of: Math.max(devices.length, 1), mayBeApart: true }
+  }
   const of = Math.max(members.length, 1)
   const at = (id: MemberId | null): number => members.findIndex((member) => member.id === id)
   return { rank: (at(self) - at(leader) + of) % of, of }
@@ -72,6 +101,7 @@ export class Schedule {
   #renewsAt: number | null = null
   #triesUntilMs = Infinity
   #againMs = -Infinity
+  #postponedUntilMs = -Infinity
 
   constructor(
     policy: RefreshPolicy,
@@ -91,6 +121,16 @@ export class Schedule {
   use(nowMs: number): void {
     this.#used = true
     this.#usedAtMs = nowMs
+  }
+
+  /** The machine has slept until now, on the monotonic clock. */
+  woke(nowMs: number): void {
+    this.#postponedUntilMs = nowMs + AWAKE_MS
+  }
+
+  /** Until when no access token is due, on the monotonic clock. */
+  get postponedUntilMs(): number {
+    return this.#postponedUntilMs
   }
 
   /** There is a newer pair, which no caller has used yet. */
@@ -125,7 +165,7 @@ export class Schedule {
     this.#renewsAt = null
     if (pair === null) return Infinity
     if (this.#drawn?.lineage !== pair.lineage) {
-      const share = refreshLifetimeFraction(queueRank, this.#random)
+      const share = refreshLifetimeFraction(queueRank, pair.lifetimeMs, this.#random)
       this.#drawn = { lineage: pair.lineage, share }
     }
     const dueMs = at.now + (this.#dueMs(pair, this.#drawn.share, at) - at.wall)
@@ -154,7 +194,12 @@ export class Schedule {
     const refreshLifeMs = refreshLifeOf(pair)
     const lapsesMs = issuedAtMs + refreshLifeMs * share
     const fromMs = (this.#refreshableFromMs?.(pair) ?? -Infinity) - errorMs
-    if (this.#used) return Math.max(fromMs, Math.min(issuedAtMs + lifetimeMs * share, lapsesMs))
+    if (this.#used) {
+      const awakeMs = nowMs + (this.#postponedUntilMs - at.now)
+      // A refresh token that is about to expire can't wait for the machine to stay awake.
+      const accessMs = Math.max(issuedAtMs + lifetimeMs * share, awakeMs)
+      return Math.max(fromMs, Math.min(accessMs, lapsesMs))
+    }
     const idleMs = Math.max(lapsesMs, nowMs) - usedAtMs
     const isKept = refreshLifeMs >= RENEWED_MS_MIN && idleMs <= this.#policy.idleLimitMs
     return isKept ? lapsesMs : Infinity

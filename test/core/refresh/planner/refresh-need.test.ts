@@ -20,7 +20,13 @@ test("a refresh of an unused login is tried for half a minute, and again later",
   const { demand, plan } = idle()
 
   expect(plan(0)).toBe(30_000)
-  expect(demand.need).toEqual({ epoch: 1, generation: 3, force: false, untilMs: 30_000 })
+  expect(demand.need).toEqual({
+    epoch: 1,
+    generation: 3,
+    force: false,
+    isScheduled: true,
+    untilMs: 30_000,
+  })
   expect(demand.renewsAt).toBe(null)
   expect(plan(29_999)).toBe(30_000)
   expect(plan(30_000)).toBe(Infinity)

@@ -3,6 +3,7 @@ import { expect, test } from "vitest"
 import { refreshPolicyOf } from "../../../../src/core/refresh/planner/refresh-policy.ts"
 import { seededRandom } from "../../../../src/core/base/random.ts"
 import { queueRankOf, Schedule } from "../../../../src/core/refresh/planner/schedule.ts"
+import { STORAGE_WITNESS_KEY } from "../../../../src/core/refresh/state/member-id.ts"
 import { member, pair } from "../fixtures.ts"
 
 const MINUTE = 60_000
@@ -113,3 +114,23 @@ test("every member has its own time to ask for a refresh lock, also without a le
   expect(queueRankOf("x", "a", members)).toEqual({ rank: 2, of: 3 })
   expect(queueRankOf("x", null, [])).toEqual({ rank: 0, of: 1 })
 })
+
+test.each([
+  [60 * MINUTE, 5_000],
+  [40_000, 1_000],
+])(
+  "with a storage witness and tokens of %i ms, devices are due %i ms apart",
+  (lifetimeMs, gapMs) => {
+    const members = [member("a"), member(`${STORAGE_WITNESS_KEY}.7`, "witness"), member("b")]
+    const issued = pair(1, { issuedAtMs: START, lifetimeMs, refreshLifetimeMs: null })
+    const [a = 0, b = 0] = ["a", "b"].map((id, seed) => {
+      const schedule = new Schedule(refreshPolicyOf({}), seededRandom(seed))
+      schedule.use(START)
+      // Each of them leads while they are apart.
+      return schedule.next(issued, { now: 0, wall: START }, queueRankOf(id, id, members))
+    })
+
+    expect(b - a).toBeCloseTo(gapMs, 0)
+    expect(b).toBeLessThanOrEqual(0.75 * lifetimeMs)
+  },
+)
