@@ -136,6 +136,8 @@ export class ClusterLogin {
   batchDone(): void {
     this.loginRunner.commands.progress(this.#options.replicatedLog.parts.runner.status.quorum)
     this.peerCheck.pairChanged()
+    const { lockWatch, planner } = this.loginRunner
+    lockWatch.update(this.#options.replicatedLog.isCaughtUp && !planner.needsRefresh)
     this.loginRunner.updateStage()
   }
 }

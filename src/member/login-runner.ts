@@ -42,6 +42,7 @@ import { logApplied, logPlannerInput, logRetry } from "./log.ts"
 import { LoginCommands } from "./login.ts"
 import type { Peers } from "./raft/peers.ts"
 import type { Proposals, SharedLog } from "./raft/proposals.ts"
+import { LockWatch } from "./refresh/lock-watch.ts"
 import { journalCleanup, JournalReader } from "./refresh/records.ts"
 import { ResultBuilder } from "./refresh/result.ts"
 import { EffectRunner } from "./refresh/run-effects.ts"
@@ -138,6 +139,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   /** See `refresh/records.ts`. */
   readonly forgetHistory: () => boolean
   readonly journalReader: JournalReader
+  readonly lockWatch: LockWatch
   readonly offlineSender: OfflineSender
   readonly planner: RefreshPlanner
   readonly sender: RefreshSender
@@ -187,6 +189,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.offlineSender = new OfflineSender(sending)
     this.forgetHistory = journalCleanup({ endpoint, send, stateMachine, worker })
     this.journalReader = new JournalReader({ endpoint, resultBuilder, stateMachine, worker })
+    this.lockWatch = new LockWatch({ proposals, self, stateMachine, watchdog: worker.watchdog })
     this.effectRunner = this.#effectRunner()
     this.commands = new LoginCommands(
       { crypto, identity, members, notes, programs, self, storage },
@@ -261,7 +264,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   #effectRunner(): EffectRunner {
     const { carryOver, clock, crypto, identity, log, owner, proposer } = this.#options
     const { self, stateMachine, transport } = this.#options
-    const { forgetHistory, journalReader, offlineSender, sender, targets } = this
+    const { forgetHistory, journalReader, lockWatch, offlineSender, sender, targets } = this
     return new EffectRunner({
       attempted: (event) => this.emit(event),
       carryOver,
@@ -270,7 +273,9 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       decide: (input) => this.decide(input),
       forgetHistory,
       identity,
+      isOver: () => owner.isOver,
       journalReader,
+      lockWatch,
       log,
       offlineSender,
       proposer,
@@ -324,6 +329,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   applied({ entry, verdict }: AppliedEntry, ours: boolean): void {
     const { log, stateMachine } = this.#options
     logApplied(log, entry, verdict)
+    if (ours) this.lockWatch.ownEntryApplied()
     if (verdict.type === "applied") this.targets.applied(entry)
     this.decide({ type: "applied", state: stateMachine.state, entry, verdict, ours })
   }
@@ -337,6 +343,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   }
 
   proposalEnded(id: string, result: ProposalEnd): void {
+    this.lockWatch.proposalEnded(id, result)
     this.effectRunner.proposalEnded(id, result)
   }
 

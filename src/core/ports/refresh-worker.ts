@@ -47,9 +47,27 @@ export interface RecordedAnswer {
   readonly exchange: Exchange
 }
 
+/**
+ * A process that outlives this one. If this one ends while the watchdog is armed, the watchdog has
+ * the profile opened again, so that the other members don't wait for its refresh lock.
+ */
+export interface Watchdog {
+  /** Also true if an earlier run has armed it, and didn't disarm it. */
+  readonly isArmed: boolean
+  /**
+   * Starts the process. Returns null if there is nothing to wait for, because it runs already or
+   * can't be started. Otherwise the promise resolves when that is so.
+   */
+  starting(): Promise<void> | null
+  arm(): void
+  disarm(): void
+}
+
 export interface RefreshWorker {
   /** What sends the requests: a separate process that survives this one, or this process itself. */
   readonly kind: "process" | "inline"
+  /** Absent if no other process could finish a refresh of this one. */
+  readonly watchdog?: Watchdog | undefined
   /**
    * A refresh is expected soon. Starts the refresh worker, which doesn't connect or send anything
    * yet.

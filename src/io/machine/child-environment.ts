@@ -5,8 +5,7 @@
 
 /**
  * The variables that a background process gets. They say which certificates to trust and where the
- * keychain is, and Windows needs some of them. None of them can contain a secret, or make the
- * process run another program.
+ * keychain is, and Windows needs some of them. None of them can contain a secret, code or a command.
  */
 const KEPT_VARIABLES = [
   "SSL_CERT_FILE",
@@ -23,6 +22,9 @@ const KEPT_VARIABLES = [
   "USERPROFILE",
   "XDG_STATE_HOME",
   "LOCALAPPDATA",
+  // For a storage witness it needs the user's git, and the agent that has the SSH key.
+  "PATH",
+  "SSH_AUTH_SOCK",
   "DBUS_SESSION_BUS_ADDRESS",
   "XDG_RUNTIME_DIR",
   "SystemRoot",

@@ -46,6 +46,8 @@ export interface ProfileDirectory {
    * open the file.
    */
   readonly courierLock: string
+  /** An empty file that exists while the member may hold the refresh lock (`Watchdog`). */
+  readonly lockMarker: string
   /** The 32-byte key, unless a keychain keeps it. */
   readonly keyFile: string
   /**
@@ -211,6 +213,7 @@ export function profileDirectory(path: string): ProfileDirectory {
     courierDb: join(path, "courier.db"),
     hostLock: join(path, "host.lock"),
     courierLock: join(path, "courier.lock"),
+    lockMarker: join(path, "refreshing"),
     keyFile: join(path, "key"),
     keychainFile: join(path, "keychain"),
     membersFile: join(path, "members.json"),

@@ -5,9 +5,12 @@
  * order was given.
  *
  * The refresh worker takes the machine's lock itself, so that the lock stays taken when the primary
- * process dies.
+ * process dies. It is also the member's {@link Watchdog}.
  */
 
+import { existsSync, writeFileSync } from "node:fs"
+
+import { tryOrNull } from "../../core/base/errors.ts"
 import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey, TokenKey } from "../../core/refresh/types.ts"
@@ -16,7 +19,9 @@ import type {
   AttemptVerdict,
   RefreshRequest,
   SendResult,
+  Watchdog,
 } from "../../core/ports/refresh-worker.ts"
+import { removeDraft } from "../../io/files/name-draft.ts"
 import type { Log } from "../../core/ports/log.ts"
 import { InlineRefreshWorker, type InlineRefreshWorkerOptions } from "./inline.ts"
 import {
@@ -35,6 +40,8 @@ import type { WorkerSendJob } from "./send-request.ts"
 export interface DetachedRefreshWorkerOptions extends InlineRefreshWorkerOptions {
   readonly files: { readonly journal: string; readonly lock: string; readonly hostLock: string }
   readonly committer: readonly string[]
+  /** The file that exists while the watchdog is armed. Without one, there is no watchdog. */
+  readonly lockMarker?: string | undefined
   /**
    * The arguments that start the refresh worker. Null if it can't be started.
    *
@@ -65,6 +72,7 @@ const ENDING_MS = 2_000
  * can be started.
  */
 export class DetachedRefreshWorker extends InlineRefreshWorker {
+  readonly watchdog: Watchdog | undefined
   readonly #options: DetachedRefreshWorkerOptions
   readonly #program: readonly string[] | null
   /** The process that was started last. It waits for an order or carries one out. */
@@ -76,11 +84,18 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   #failedUntilMs: number | null = null
   #isSending = false
   #isWithdrawn = false
+  #isClosed = false
+  /** The marker, while this run has armed the watchdog. */
+  #watched: string | null = null
+  /** A process that could not send. It gets no further order, but is still the watchdog. */
+  #retiredProcess: RefreshWorkerProcess | null = null
 
   constructor(options: DetachedRefreshWorkerOptions) {
     super(options)
     this.#options = options
     this.#program = options.program === undefined ? refreshWorkerArguments() : options.program
+    const { lockMarker } = options
+    this.watchdog = lockMarker === undefined ? undefined : this.#watchdogWith(lockMarker)
   }
 
   override get kind(): RefreshWorker["kind"] {
@@ -114,9 +129,10 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
       const order = { key, request, atMs: this.#options.clock.uptimeMs() }
       const refreshWorkerAnswer = await worker.send(order, keep)
       if (refreshWorkerAnswer !== null) this.#failedUntilMs = null
-      // A refresh worker exits if it got no response from the server, although its pipe may still
-      // be open.
-      if (refreshWorkerAnswer?.type !== "answered") this.#newestProcess = null
+      if (refreshWorkerAnswer?.type !== "answered") {
+        this.#newestProcess = null
+        if (refreshWorkerAnswer !== null) this.#retire(worker)
+      }
       if (refreshWorkerAnswer?.type === "unsent")
         return { type: "unsent", cause: refreshWorkerAnswer.cause }
       if (refreshWorkerAnswer === null) return await this.#lost(key, worker)
@@ -146,14 +162,49 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   }
 
   override close(): void {
+    // The process may have been killed since it was armed.
+    if (this.#watched !== null && this.#retiredProcess === null) this.#start()
+    this.#isClosed = true
     this.#newestProcess?.leave()
+    this.#retiredProcess?.leave()
     super.close()
+  }
+
+  #watchdogWith(marker: string): Watchdog {
+    let isArmed = existsSync(marker)
+    return {
+      get isArmed() {
+        return isArmed
+      },
+      starting: () => (this.#start()?.isReady === false ? this.#ready().then(() => {}) : null),
+      arm: () => {
+        isArmed = true
+        this.#watched = marker
+        // The file needs no sync, because no watchdog survives a power failure either. If the disk
+        // fails, so does the journal.
+        tryOrNull(() => writeFileSync(marker, "", { mode: 0o600 }))
+        this.#start()?.watch(marker)
+      },
+      disarm: () => {
+        isArmed = false
+        this.#watched = null
+        removeDraft(marker)
+        this.#retire(null)
+      },
+    }
+  }
+
+  #retire(worker: RefreshWorkerProcess | null): void {
+    this.#retiredProcess?.abandon()
+    // A process that watches nothing exits by itself.
+    this.#retiredProcess = this.#watched === null ? null : worker
   }
 
   /** Returns the waiting process or a new one. Null if none can be started. */
   #start(): RefreshWorkerProcess | null {
     if (this.#newestProcess?.isOver === true) this.#newestProcess = null
-    const mayStart = this.#options.clock.nowMs() >= (this.#failedUntilMs ?? -Infinity)
+    const isDue = this.#options.clock.nowMs() >= (this.#failedUntilMs ?? -Infinity)
+    const mayStart = isDue && !this.#isClosed
     if (this.#newestProcess === null && this.#program !== null && mayStart) {
       const { files, identity, committer } = this.#options
       const { encryptionKey } = identity
@@ -167,6 +218,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
       this.#newestProcess = RefreshWorkerProcess.start(this.#program, setup)
       this.#options.log?.debug?.("starting a refresh worker")
       if (this.#newestProcess === null) this.#failed()
+      else if (this.#watched !== null) this.#newestProcess.watch(this.#watched)
     }
     return this.#newestProcess
   }
@@ -289,6 +341,10 @@ export class RefreshWorkerProcess {
     return this.#isOver
   }
 
+  watch(marker: string): void {
+    this.#send({ type: "watch", marker })
+  }
+
   dial(url: string): void {
     this.#send({ type: "dial", url, proxy: proxyOf(url) })
   }
@@ -318,7 +374,7 @@ export class RefreshWorkerProcess {
     this.#pipe.end()
   }
 
-  /** Kills a process that never became a refresh worker and has no order. */
+  /** Kills a process that has no order. */
   abandon(): void {
     this.#pipe.destroy()
     this.#child.kill("SIGKILL")

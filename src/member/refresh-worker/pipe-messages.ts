@@ -21,8 +21,8 @@ export interface RefreshWorkerSetup {
   /** A refresh worker without an order exits after this time, in ms. */
   readonly idleMs: number
   /**
-   * The arguments of a Node process that opens the profile and commits recorded responses if it has
-   * no primary process. The first one is its program. An application that is the refresh worker
+   * The arguments of a Node process that opens the profile and finishes the refresh of a primary
+   * process that has ended. The first one is its program. An application that is the refresh worker
    * (`runProgram`) needs only the others. Empty if there is no such program.
    */
   readonly committer: readonly string[]
@@ -30,6 +30,8 @@ export interface RefreshWorkerSetup {
 
 export type ToRefreshWorker =
   | RefreshWorkerSetup
+  /** Stay while this file exists, and run the committer if the pipe closes meanwhile. */
+  | { readonly type: "watch"; readonly marker: string }
   /** Connect to this URL, but send nothing. */
   | { readonly type: "dial"; readonly url: string; readonly proxy?: string | null | undefined }
   /**

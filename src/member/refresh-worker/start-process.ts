@@ -112,6 +112,14 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
   return child.on("error", () => {})
 }
 
+/** How long a process may go on finishing a refresh after SIGTERM, in ms. */
+const AFTER_SIGTERM_MS = 10_000
+
+/** Lets this process finish a refresh while the machine shuts down, but not delay that for long. */
+export function exitSoonAfterSigterm(): void {
+  process.on("SIGTERM", () => setTimeout(() => process.exit(0), AFTER_SIGTERM_MS).unref())
+}
+
 // Starts the refresh worker's process before its primary process is ready to use it. Both take
 // about the same time, and a caller waits for both. `RefreshWorkerProcess` takes the process over.
 // If it doesn't, the process exits after ten seconds, or together with this one.

@@ -1,8 +1,8 @@
 /**
  * The refresh worker process: waits for an order, sends the request, records the response, waits
  * for the next order, and exits when none comes. This file decides when the worker rejects an
- * order, and what it does with a response when the primary process has exited. It cannot decrypt
- * recorded responses and reads no token.
+ * order, and what it does when the primary process has exited in the middle of a refresh. It cannot
+ * decrypt recorded responses and reads no token.
  *
  * Loads as little as it can: when a refresh was not foreseen, a caller waits for this process to
  * start.
@@ -39,7 +39,7 @@ import {
   sendRequest,
   type SentRequest,
 } from "./send-request.ts"
-import { startDetached } from "./start-process.ts"
+import { exitSoonAfterSigterm, startDetached } from "./start-process.ts"
 
 /**
  * Wait this long for the lock, in ms, because a process that judges a record holds it for a moment.
@@ -58,6 +58,12 @@ const GRANT_MS = 2_000
  */
 const WRITE_RETRY_MS = 250
 const WRITE_RETRY_MS_MAX = 5_000
+/**
+ * Wait this long, in ms, for the profile's next primary process to finish a refresh. That may be a
+ * short command which exits first, so the committer is started afterwards.
+ */
+const SUCCESSOR_MS = 1_000
+const LOOK_MS = 25
 
 interface RefreshWorkerFiles {
   readonly setup: RefreshWorkerSetup
@@ -65,7 +71,7 @@ interface RefreshWorkerFiles {
   readonly lock: MachineLock
 }
 
-/** Commits recorded responses, given the arguments of the committer (`RefreshWorkerSetup`). */
+/** Finishes a refresh, given the arguments of the committer (`RefreshWorkerSetup`). */
 export type Commit = (committer: readonly string[]) => Promise<void> | void
 
 /** Serves the primary process at the other end of the pipe, then exits. */
@@ -92,6 +98,8 @@ class RefreshWorkerLoop {
   #isLeaving = false
   /** The attempt that last got a response. */
   #last: AttemptKey | null = null
+  /** The file that exists while the member may hold the refresh lock. */
+  #marker: string | null = null
 
   constructor(pipe: Socket, commit: Commit) {
     this.#pipe = pipe
@@ -102,10 +110,9 @@ class RefreshWorkerLoop {
     for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE"] as const) {
       process.on(signal, () => {})
     }
-    // A shutdown of the machine doesn't have to wait for a refresh worker without an order.
+    // A shutdown of the machine doesn't have to wait for a refresh worker without work.
     process.on("SIGTERM", () => {
-      if (this.#isLeaving) process.exit(0)
-      this.#leaveUnlessSending()
+      if (!this.#isWatching) this.#leaveUnlessSending()
     })
     this.#pipe.on("data", (chunk) => {
       try {
@@ -125,28 +132,34 @@ class RefreshWorkerLoop {
     this.#idle = setTimeout(over, FIRST_MESSAGE_MS).unref()
   }
 
+  get #isWatching(): boolean {
+    return this.#marker !== null && existsSync(this.#marker)
+  }
+
   #leaveUnlessSending(): void {
     if (this.#isSending || this.#isLeaving) return
     this.#isLeaving = true
-    void this.#commitRecord().finally(() => process.exit(0))
+    exitSoonAfterSigterm()
+    void this.#finishRefresh().finally(() => process.exit(0))
   }
 
   /**
-   * Gets the record committed if the profile has no primary process. Otherwise the record, and
-   * other members with it, would wait until a process opens the profile. If a short command has
-   * refreshed, committed the record and exited, there is nothing left to do.
+   * Runs the committer if the primary process has left a refresh lock or a record behind. Otherwise
+   * the other members would wait until a process opens the profile.
    */
-  async #commitRecord(): Promise<void> {
-    if (this.#files === null || this.#last === null) return
+  async #finishRefresh(): Promise<void> {
+    if (this.#files === null || this.#files.setup.committer.length === 0) return
     const { committer, hostLock, journal } = this.#files.setup
     try {
-      const lock = machineLock(hostLock)
-      const isNobodyThere = lock.tryAcquire()
-      lock.close()
-      if (!isNobodyThere || committer.length === 0 || !isRecorded(journal, this.#last)) return
-      await this.#commit(committer)
+      const until = performance.now() + SUCCESSOR_MS
+      while (this.#isWatching && !isFree(hostLock) && performance.now() < until)
+        await pause(LOOK_MS)
+      const last = this.#last
+      // A refresh without the lock, or a resend, leaves only its record.
+      if (this.#isWatching || (last !== null && isFree(hostLock) && isRecorded(journal, last)))
+        await this.#commit(committer)
     } catch {
-      // The record is kept. The next process that opens the profile commits it.
+      // The next process that opens the profile finishes the refresh.
     }
   }
 
@@ -154,6 +167,9 @@ class RefreshWorkerLoop {
     switch (message.type) {
       case "warm":
         return this.#setUp(message)
+      case "watch":
+        this.#marker = message.marker
+        return
       case "dial":
         this.#ahead?.close()
         this.#ahead = connectEarly(message.url, message.proxy)
@@ -194,9 +210,11 @@ class RefreshWorkerLoop {
     })
   }
 
-  #leaveWhenIdle({ idleMs }: RefreshWorkerSetup): void {
+  #leaveWhenIdle(setup: RefreshWorkerSetup): void {
     clearTimeout(this.#idle)
-    this.#idle = setTimeout(() => this.#leaveUnlessSending(), idleMs).unref()
+    const idle = (): void =>
+      this.#isWatching ? this.#leaveWhenIdle(setup) : this.#leaveUnlessSending()
+    this.#idle = setTimeout(idle, setup.idleMs).unref()
   }
 
   async #handle(
@@ -210,9 +228,10 @@ class RefreshWorkerLoop {
       : await this.#send(files, order)
     if (sent.type === "unsent") {
       files.lock.release()
-      // The process exits, because the journal may have failed. Then only another process can use
-      // it.
-      this.#pipe.end(encodePipeMessage(sent), () => process.exit(0))
+      // The journal may have failed, so the next order goes to another process. This one only stays
+      // until the refresh lock is released.
+      if (this.#isWatching) this.#orderEnded(files, sent)
+      else this.#pipe.end(encodePipeMessage(sent), () => process.exit(0))
       return
     }
     // The primary process proposes the log entry while the disk writes the record.
@@ -224,10 +243,14 @@ class RefreshWorkerLoop {
     // Free the lock before the primary process is notified, because the next refresh must not find
     // it taken.
     files.lock.release()
-    this.#write({ type: "answered" })
+    this.#orderEnded(files, { type: "answered" })
+  }
+
+  #orderEnded({ setup }: RefreshWorkerFiles, end: FromRefreshWorker): void {
+    this.#write(end)
     this.#isSending = false
     if (this.#isAlone) this.#leaveUnlessSending()
-    else this.#leaveWhenIdle(files.setup)
+    else this.#leaveWhenIdle(setup)
   }
 
   async #send(
@@ -308,6 +331,15 @@ async function recordAnswer(files: RefreshWorkerFiles, sent: AnsweredRequest): P
     } catch {
       // The next pass of the loop fails in the same way, and waits.
     }
+  }
+}
+
+function isFree(path: string): boolean {
+  const lock = machineLock(path)
+  try {
+    return lock.tryAcquire()
+  } finally {
+    lock.close()
   }
 }
 

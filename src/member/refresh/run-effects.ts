@@ -28,6 +28,7 @@ import type { SharedLog } from "../raft/proposals.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { logPlannerEffect } from "../log.ts"
 import { nextKeys } from "../state/token-keys.ts"
+import type { LockWatch } from "./lock-watch.ts"
 import type { JournalReader } from "./records.ts"
 import type { AttemptResult } from "./result.ts"
 import { GOING_TO_SLEEP, type SendConditions, TOO_LATE } from "./send-gate.ts"
@@ -46,6 +47,7 @@ export interface EffectRunnerOptions {
   readonly sender: RefreshSender
   readonly offlineSender: OfflineSender
   readonly journalReader: JournalReader
+  readonly lockWatch: LockWatch
   /** See `records.ts`. */
   readonly forgetHistory: () => boolean
   readonly transport: MessageSender
@@ -54,6 +56,7 @@ export interface EffectRunnerOptions {
   readonly carryOver: { readonly isPending: boolean }
   readonly targets: Targets
   readonly decide: (input: PlannerInput) => void
+  readonly isOver: () => boolean
   readonly stop: (error: unknown) => void
   readonly attempted: (event: AttemptEvent) => void
 }
@@ -237,14 +240,32 @@ export class EffectRunner {
   }
 
   #takeLock(key: string, entry: EntryOf<"lock">): void {
-    const { sender, stateMachine, targets } = this.#options
+    const { lockWatch, sender, stateMachine, targets } = this.#options
     if (this.#isPaused) return this.#decide({ type: "proposal-ended", key, result: "refused" })
     const target = targets.choose()
     this.#events.lockRequested(entry)
     sender.connect()
-    this.#propose(key, entry, (id) => sender.recordProposal(id), targets.meaningOfLock(target))
+    const record = (id: string): void => {
+      sender.recordProposal(id)
+      lockWatch.proposing(id)
+    }
+    this.#whenWatched(key, () => this.#propose(key, entry, record, targets.meaningOfLock(target)))
     // Prepares the request while the others persist the refresh lock.
     if (stateMachine.state.lock === null) sender.prepareRequest(target)
+  }
+
+  /** Proposes a refresh lock only when a process runs that would get it released after a crash. */
+  #whenWatched(key: string, propose: () => void): void {
+    const { isOver, lockWatch, stateMachine } = this.#options
+    const starting = lockWatch.starting()
+    if (starting === null) return propose()
+    const { lock, pair } = stateMachine.state
+    const proposeUnlessOutdated = (): void => {
+      const isSame = stateMachine.state.pair === pair && stateMachine.state.lock === lock
+      if (isSame && !this.#isPaused && !isOver()) propose()
+      else this.#decide({ type: "proposal-ended", key, result: "refused" })
+    }
+    starting.then(proposeUnlessOutdated).catch((error: unknown) => this.#fail(error))
   }
 
   /**

@@ -202,6 +202,7 @@ export function buildMember(
       lock: directory.courierLock,
       hostLock: directory.hostLock,
     },
+    lockMarker: directory.lockMarker,
     // The committer runs in another directory.
     committer: [committer, directory.path, ...(members === null ? [] : [resolve(members)])],
     journal,

@@ -1,7 +1,8 @@
 /**
- * Commits a response that a refresh worker saved while the profile had no primary process. Acts as
- * the primary process until the response is in the log, and refreshes nothing. Programs that run
- * 0.2.0 load this file by its name.
+ * The committer: opens a profile whose primary process has ended in the middle of a refresh, and
+ * keeps it open until the refresh lock is released. The member then does what it does after any
+ * restart: it commits the journal's response, or reports that nothing was sent. The committer asks
+ * for no token. Programs that run 0.2.0 load this file by its name.
  */
 
 import { existsSync } from "node:fs"
@@ -9,18 +10,30 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import type { KeyLocation } from "../../core/base/key-location.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
-import { profileDirectory } from "../../io/machine/profile.ts"
+import { type ProfileDirectory, profileDirectory } from "../../io/machine/profile.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import { openKey } from "../profile/settings.ts"
 import { parentProfile } from "../standby/files.ts"
+import type { Session } from "../types.ts"
 import { isAnotherConnected } from "../wait-for-status.ts"
 import { openSession } from "./open-profile.ts"
 
 const LOOK_MS = 50
-const CAUSES_WHEN_STOPPED: readonly (string | null)[] = ["store_failed", "store_full", "outdated"]
+const CAUSES_WHEN_STOPPED: readonly (string | null)[] = [
+  "store_failed",
+  "store_full",
+  "outdated",
+  "removed",
+]
+/** The longest time for which the profile stays open at once, in ms. */
 const LIFE_MS = 60_000
-/** How long to look for another device if the storage witness can't be used, in ms. */
+/** How long to look for another device if no storage witness can be used, in ms. */
 const FIND_DEVICE_MS = 5_000
+/**
+ * Without a quorum, the profile is closed and opened again with this backoff, in ms. Meanwhile the
+ * application can become the primary process, with its own options and environment.
+ */
+const RETRY_MS = { min: 2_000, max: 15_000, total: 600_000 }
 
 /**
  * @param members the members file, if the application named one.
@@ -31,24 +44,58 @@ export async function commitKept(
   members: string | undefined,
   key?: KeyLocation,
 ): Promise<void> {
-  const { courierDb, stateDb } = profileDirectory(path)
+  const directory = profileDirectory(path)
   // If the profile was deleted meanwhile, opening it would create it again.
-  if (!existsSync(courierDb) || !existsSync(stateDb)) return
-  const parent = parentProfile(path)
+  const exists = (): boolean => existsSync(directory.courierDb) && existsSync(directory.stateDb)
+  if (!exists()) return
   // The profile of a standby login is encrypted with its parent's key.
-  const known = parent === null ? null : await openKey(profileDirectory(parent), { key })
-  const options = { profile: path, cluster: { members }, key }
-  const session = await openSession(options, { key: known })
+  const known = await openKey(profileDirectory(parentProfile(path) ?? path), { key })
+  // The application's own options are unknown, so these are the ones that send least.
+  const cluster = { members }
+  const options = { profile: path, cluster, key, idleLimitMs: 0, lastResort: "ask" } as const
+  const endsAtMs = performance.now() + RETRY_MS.total
+  for (
+    let pauseMs: number = RETRY_MS.min;
+    exists();
+    pauseMs = Math.min(2 * pauseMs, RETRY_MS.max)
+  ) {
+    const session = await openSession(options, { key: known })
+    const { cause } = await waitForCommit(session, directory).finally(() => session.close())
+    if (CAUSES_WHEN_STOPPED.includes(cause) || performance.now() >= endsAtMs) return
+    if (await waitUntilGone(directory.lockMarker, pauseMs)) return
+  }
+}
+
+/** @returns the last status. */
+async function waitForCommit(
+  session: Session,
+  { courierDb, lockMarker }: ProfileDirectory,
+): Promise<ClusterStatus> {
   const journal = sqliteJournal(courierDb)
   try {
-    const fromMs = performance.now()
-    // The journal deletes a response once it is in the log.
-    while (journal.answered().length > 0 && mayCommit(session.status(), performance.now() - fromMs))
-      await pause(LOOK_MS)
+    for (const fromMs = performance.now(); ; await pause(LOOK_MS)) {
+      const [status, ageMs] = [session.status(), performance.now() - fromMs]
+      // The journal deletes a response once it is in the log.
+      const hasWork =
+        journal.answered().length > 0 || (existsSync(lockMarker) && mayFindQuorum(status, ageMs))
+      if (!hasWork || !mayCommit(status, ageMs)) return status
+    }
   } finally {
     journal.close()
-    await session.close()
   }
+}
+
+/** Returns false if the file is still there after `ms`. */
+async function waitUntilGone(path: string, ms: number): Promise<boolean> {
+  for (const endsAtMs = performance.now() + ms; existsSync(path); await pause(10 * LOOK_MS))
+    if (performance.now() >= endsAtMs) return false
+  return true
+}
+
+function mayFindQuorum(status: ClusterStatus, ageMs: number): boolean {
+  const { quorum, storageWitness } = status
+  const hasStorage = storageWitness === "ok" || storageWitness === "pending"
+  return quorum || hasStorage || ageMs < FIND_DEVICE_MS || isAnotherConnected(status)
 }
 
 /** Returns false if this process should give up the primary role, so that another can take over. */

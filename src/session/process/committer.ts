@@ -1,11 +1,13 @@
 /**
- * The program that a refresh worker starts if it has saved a response and the profile has no
- * primary process. See `commit-kept.ts`.
+ * The program that a refresh worker starts if its primary process has ended in the middle of a
+ * refresh. See `commit-kept.ts`.
  *
  * Arguments: the profile's directory, and the members file if the application named one.
  */
 
+import { exitSoonAfterSigterm } from "../../member/refresh-worker/start-process.ts"
 import { commitKept } from "./commit-kept.ts"
 
 const [profile, members] = process.argv.slice(2)
+exitSoonAfterSigterm()
 if (profile !== undefined) void commitKept(profile, members)

@@ -1,5 +1,6 @@
 /**
- * Implements `quorate/program`, which lets an application's own executable be the refresh worker.
+ * Implements `quorate/program`, which lets an application's own executable be the refresh worker
+ * and the committer.
  * The application then doesn't have to ship or sign another program. This also works where the
  * executable can't run other files: in Electron without its fuse `runAsNode`, in a single bundled
  * file, and in a single executable.
@@ -103,10 +104,10 @@ async function runRefreshWorker(): Promise<never> {
 }
 
 /**
- * Commits the saved response in this process, which has the code for it. Never uses a key from the
+ * Finishes the refresh in this process, which has the code for it. Never uses a key from the
  * keychain. Every process of this user can start the application like this and then ask the
  * profile's new primary process for its token, although the keychain may trust the application
- * alone. If the key is in the keychain, the application's next session commits the response.
+ * alone. If the key is in the keychain, the application's next session finishes it.
  */
 async function commitHere([, profile, members]: readonly string[]): Promise<void> {
   const { commitKept } = await import("./commit-kept.ts")

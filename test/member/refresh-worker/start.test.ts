@@ -6,9 +6,11 @@ import {
 } from "../../../src/member/refresh-worker/start-process.ts"
 import { siblingProgramArgument } from "../../../src/io/machine/child-program.ts"
 
-test("a refresh worker's environment has what certificates and the keychain need, and nothing that could be a secret or start a program", () => {
+test("a refresh worker's environment has what certificates, the keychain and git need, and nothing that could be a secret or a command", () => {
   const env = {
     PATH: "/nowhere",
+    SSH_AUTH_SOCK: "/run/agent",
+    GIT_SSH_COMMAND: "sshpass -p secret ssh",
     API_TOKEN: "secret",
     LD_PRELOAD: "./x.so",
     NODE_OPTIONS: "--require ./spy.cjs --use-system-ca --inspect",
@@ -24,6 +26,8 @@ test("a refresh worker's environment has what certificates and the keychain need
 
   expect(cache).toMatch(/node_modules.\.cache/)
   expect(passed).toEqual({
+    PATH: "/nowhere",
+    SSH_AUTH_SOCK: "/run/agent",
     SSL_CERT_FILE: "/etc/ours.pem",
     DBUS_SESSION_BUS_ADDRESS: "unix:path=/run/user/1/bus",
     NODE_OPTIONS: "--use-system-ca --use-openssl-ca",

@@ -234,6 +234,7 @@ const PARTS = [
   BINDING_FILE,
   STANDBY_FOLDER,
   "state.db",
+  "refreshing",
   "courier.db",
   "gateway",
   TOKEN_FILE_NOTES_FOLDER,
