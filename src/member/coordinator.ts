@@ -42,10 +42,13 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   }
   const commands = commandsOf(member, options, demand)
   const isRefreshingAtStorage = (): boolean => {
-    if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
+    if ((storageWitness?.state ?? null) === null) return false
     const { holder, inDoubtSince, nextAttemptAt, stage } = member.status()
     if (loginRunner.planner.hasUncommittedResult) return true
     if (holder !== null) return holder === options.self && inDoubtSince === null
+    // With a lock or a result the wait outlasts a failed call, because a shutdown's signal also
+    // ends git.
+    if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
     // The storage may already have the lock entry.
     return loginRunner.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
   }
