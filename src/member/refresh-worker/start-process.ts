@@ -115,9 +115,14 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
 /** How long a process may go on finishing a refresh after SIGTERM, in ms. */
 const AFTER_SIGTERM_MS = 10_000
 
+/** Tells a committer that a shutdown began before its start, so that it gets no signal. */
+export const AFTER_SIGTERM = "--after-sigterm"
+
 /** Lets this process finish a refresh while the machine shuts down, but not delay that for long. */
-export function exitSoonAfterSigterm(): void {
-  process.on("SIGTERM", () => setTimeout(() => process.exit(0), AFTER_SIGTERM_MS).unref())
+export function exitSoonAfterSigterm(hasCome: boolean): void {
+  const exitSoon = (): void => void setTimeout(() => process.exit(0), AFTER_SIGTERM_MS).unref()
+  process.on("SIGTERM", exitSoon)
+  if (hasCome) exitSoon()
 }
 
 // Starts the refresh worker's process before its primary process is ready to use it. Both take

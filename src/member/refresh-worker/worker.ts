@@ -39,7 +39,7 @@ import {
   sendRequest,
   type SentRequest,
 } from "./send-request.ts"
-import { exitSoonAfterSigterm, startDetached } from "./start-process.ts"
+import { AFTER_SIGTERM, exitSoonAfterSigterm, startDetached } from "./start-process.ts"
 
 /**
  * Wait this long for the lock, in ms, because a process that judges a record holds it for a moment.
@@ -72,15 +72,15 @@ interface RefreshWorkerFiles {
 }
 
 /** Finishes a refresh, given the arguments of the committer (`RefreshWorkerSetup`). */
-export type Commit = (committer: readonly string[]) => Promise<void> | void
+export type Commit = (committer: readonly string[], hadSigterm: boolean) => Promise<void> | void
 
 /** Serves the primary process at the other end of the pipe, then exits. */
 export function runWorker(pipe: Socket, commit: Commit = startCommitter): void {
   new RefreshWorkerLoop(pipe, commit).start()
 }
 
-function startCommitter(committer: readonly string[]): void {
-  if (committer[0] !== "") startDetached(committer)
+function startCommitter(committer: readonly string[], hadSigterm: boolean): void {
+  if (committer[0] !== "") startDetached(hadSigterm ? [...committer, AFTER_SIGTERM] : committer)
 }
 
 class RefreshWorkerLoop {
@@ -96,6 +96,7 @@ class RefreshWorkerLoop {
   /** Ends an order's wait for its refresh lock. */
   #grant: (isGranted: boolean) => void = () => {}
   #isLeaving = false
+  #hadSigterm = false
   /** The attempt that last got a response. */
   #last: AttemptKey | null = null
   /** The file that exists while the member may hold the refresh lock. */
@@ -112,6 +113,7 @@ class RefreshWorkerLoop {
     }
     // A shutdown of the machine doesn't have to wait for a refresh worker without work.
     process.on("SIGTERM", () => {
+      this.#hadSigterm = true
       if (!this.#isWatching) this.#leaveUnlessSending()
     })
     this.#pipe.on("data", (chunk) => {
@@ -139,7 +141,7 @@ class RefreshWorkerLoop {
   #leaveUnlessSending(): void {
     if (this.#isSending || this.#isLeaving) return
     this.#isLeaving = true
-    exitSoonAfterSigterm()
+    exitSoonAfterSigterm(this.#hadSigterm)
     void this.#finishRefresh().finally(() => process.exit(0))
   }
 
@@ -157,7 +159,7 @@ class RefreshWorkerLoop {
       const last = this.#last
       // A refresh without the lock, or a resend, leaves only its record.
       if (this.#isWatching || (last !== null && isFree(hostLock) && isRecorded(journal, last)))
-        await this.#commit(committer)
+        await this.#commit(committer, this.#hadSigterm)
     } catch {
       // The next process that opens the profile finishes the refresh.
     }

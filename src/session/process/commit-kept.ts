@@ -59,15 +59,14 @@ export async function commitKept(
     exists();
     pauseMs = Math.min(2 * pauseMs, RETRY_MS.max)
   ) {
-    const session = await openSession(options, { key: known })
-    const { cause } = await waitForCommit(session, directory).finally(() => session.close())
+    const { cause } = await commitAndClose(await openSession(options, { key: known }), directory)
     if (CAUSES_WHEN_STOPPED.includes(cause) || performance.now() >= endsAtMs) return
     if (await waitUntilGone(directory.lockMarker, pauseMs)) return
   }
 }
 
 /** @returns the last status. */
-async function waitForCommit(
+async function commitAndClose(
   session: Session,
   { courierDb, lockMarker }: ProfileDirectory,
 ): Promise<ClusterStatus> {
@@ -82,6 +81,7 @@ async function waitForCommit(
     }
   } finally {
     journal.close()
+    await session.close()
   }
 }
 
