@@ -9,7 +9,7 @@ import { connectToPrimary } from "#admin/primary"
 import { machineLock } from "#internal/io/machine/lock"
 import { findProcessesWithFileOpen } from "#internal/io/machine/lock-holder"
 import type { ProfileDirectory } from "#internal/io/machine/profile"
-import { brokenServiceText, REPAIR_SERVICE } from "../service/system.ts"
+import { brokenServiceText, outdatedServiceText, REPAIR_SERVICE } from "../service/system.ts"
 import { type Check, check, failedCheckFromError } from "./check.ts"
 
 const NAME = "host"
@@ -28,10 +28,12 @@ export async function checkPrimary(directory: ProfileDirectory): Promise<Primary
   return { check: found, answers: found.result === "ok" }
 }
 
-/** Returns nothing unless a service is installed and can't start. */
+/** Returns nothing unless a service is installed, and can't start or is outdated. */
 export function checkService(profile: string): readonly Check[] {
   const broken = brokenServiceText(profile)
-  return broken === null ? [] : [check("fault", "service", broken, REPAIR_SERVICE)]
+  if (broken !== null) return [check("fault", "service", broken, REPAIR_SERVICE)]
+  const outdated = outdatedServiceText(profile)
+  return outdated === null ? [] : [check("warn", "service", outdated, REPAIR_SERVICE)]
 }
 
 async function primaryCheck(directory: ProfileDirectory): Promise<Check> {

@@ -1,7 +1,8 @@
 /**
  * The files that make each system start `quorate run` when its user logs in: a systemd unit, a
- * launch agent, or a Windows task. The refresh worker must survive the end of the service, so the
- * unit and the agent forbid the system to kill the whole group of processes.
+ * launch agent, or a Windows task. When the service ends, a refresh in progress must still get its
+ * response. So systemd waits for all processes of the unit, and launchd waits for the member and
+ * leaves the others running.
  */
 
 import { createHash } from "node:crypto"
@@ -18,6 +19,8 @@ export interface Service {
   readonly name: string
   readonly path: string
   readonly text: string
+  /** A part of the text that the files of releases up to 0.8.0 lack. */
+  readonly newestSetting: string
   /** The folder for the service's own copy of Node and quorate, if it needs one. */
   readonly copies: string
   /** @defaultValue UTF-8 */
@@ -49,6 +52,13 @@ interface ServiceOptions {
   /** Where systemd looks for this user's units. @defaultValue `~/.config/systemd/user` */
   readonly unitFolder?: string | undefined
 }
+
+/** Longer than a token request may take (120 s), with the commit of its result. */
+const SYSTEMD_STOP_TIMEOUT = "TimeoutStopSec=135"
+/** By default launchd kills an agent after 5 s. */
+const LAUNCHD_STOP_TIMEOUT = "<key>ExitTimeOut</key>\n  <integer>60</integer>"
+/** Normal priority. The default, 7, is below that, also for the disk. */
+const TASK_PRIORITY = "<Priority>5</Priority>"
 
 /** Requests may depend on these: a company's certificates, and the proxy of its network. */
 const VARIABLES = [
@@ -115,7 +125,9 @@ export function parseServiceCommand(text: string): readonly string[] {
   }
   return process.platform === "win32"
     ? quotedWords(fromXmlText(/<Arguments>([^<]*)/.exec(text)?.[1] ?? ""))
-    : quotedWords(/^ExecStart=(.*)/m.exec(text)?.[1]).map(fromSystemdWord)
+    : quotedWords(/^ExecStart=(.*)/m.exec(text)?.[1]).map((word, at) =>
+        fromSystemdWord(word, at > 0),
+      )
 }
 
 function systemdUnit(
@@ -132,6 +144,7 @@ function systemdUnit(
   return {
     name,
     path: join(unitFolder, unit),
+    newestSetting: SYSTEMD_STOP_TIMEOUT,
     copies: join(homedir(), ".local", "share", `${name}-service`),
     text: `[Unit]
 Description=quorate: shares a login between programs and devices
@@ -139,7 +152,7 @@ Description=quorate: shares a login between programs and devices
 ConditionFileIsExecutable=${words[0]?.replaceAll("%", "%%").replaceAll(/[\r\n]/g, "?")}
 
 [Service]
-ExecStart=${words.map((word) => systemdWord(word)).join(" ")}
+ExecStart=${words.map((word, at) => systemdWord(word, at > 0)).join(" ")}
 ${serviceVariables()
   .map(([name, value]) => `Environment=${systemdWord(`${name}=${value}`, false)}\n`)
   .join("")}Restart=on-failure
@@ -148,8 +161,9 @@ RestartSec=5
 SuccessExitStatus=143
 # The profile is missing or can't be used. Starting again wouldn't help.
 RestartPreventExitStatus=2 3
-# A separate process finishes a refresh that is in progress.
-KillMode=process
+# A separate process finishes a refresh that is in progress, and a shutdown must wait for it.
+KillMode=control-group
+${SYSTEMD_STOP_TIMEOUT}
 
 [Install]
 WantedBy=default.target
@@ -172,20 +186,22 @@ WantedBy=default.target
 
 /**
  * Quotes one word for a unit file (systemd.service(5)), so that systemd expands nothing in it.
- * systemd replaces variables in command lines only, so `$` is only escaped there.
+ * systemd replaces variables only in a command's arguments, and not in the path of its program, so
+ * `$` is only escaped there.
  */
-function systemdWord(word: string, isCommand = true): string {
+function systemdWord(word: string, isArgument: boolean): string {
   const escaped = word
     .replaceAll(/["\\]/g, String.raw`\$&`)
     .replaceAll("%", "%%")
     .replaceAll("\n", String.raw`\n`)
     .replaceAll("\r", String.raw`\r`)
-  return `"${isCommand ? escaped.replaceAll("$", "$$$$") : escaped}"`
+  return `"${isArgument ? escaped.replaceAll("$", "$$$$") : escaped}"`
 }
 
-function fromSystemdWord(word: string): string {
+function fromSystemdWord(word: string, isArgument: boolean): string {
   const controls: Readonly<Record<string, string>> = { "\\n": "\n", "\\r": "\r" }
-  return word.replaceAll(/\\.|%%|\$\$/g, (pair) => controls[pair] ?? pair.slice(1))
+  const escapes = isArgument ? /\\.|%%|\$\$/g : /\\.|%%/g
+  return word.replaceAll(escapes, (pair) => controls[pair] ?? pair.slice(1))
 }
 
 function launchAgent(name: string, words: readonly string[]): Service {
@@ -199,6 +215,7 @@ function launchAgent(name: string, words: readonly string[]): Service {
   return {
     name,
     path,
+    newestSetting: LAUNCHD_STOP_TIMEOUT,
     copies: join(homedir(), "Library", "Application Support", `${name}-service`),
     text: `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
@@ -220,6 +237,7 @@ ${environment}  </dict>
     <key>SuccessfulExit</key>
     <false/>
   </dict>
+  ${LAUNCHD_STOP_TIMEOUT}
   <key>AbandonProcessGroup</key>
   <true/>
 </dict>
@@ -249,6 +267,7 @@ function windowsTask(name: string, words: readonly string[]): Service {
   return {
     name,
     path,
+    newestSetting: TASK_PRIORITY,
     copies: join(homedir(), "AppData", "Local", `${name}-service`),
     // Needs a byte order mark. Otherwise Windows reads the file in the machine's old code page, and
     // doesn't find paths with accents.
@@ -271,6 +290,7 @@ function windowsTask(name: string, words: readonly string[]): Service {
     <StopIfGoingOnBatteries>false</StopIfGoingOnBatteries>
     <ExecutionTimeLimit>PT0S</ExecutionTimeLimit>
     <MultipleInstancesPolicy>IgnoreNew</MultipleInstancesPolicy>
+    ${TASK_PRIORITY}
   </Settings>
   <Actions>
     <Exec>

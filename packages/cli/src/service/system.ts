@@ -24,6 +24,9 @@ import { isRunning, requestStop } from "./stop-file.ts"
 
 /** The longest wait for a service manager, in ms. It answers quickly or not at all. */
 const ANSWER_MS = 20_000
+/** The same for a command that stops the service, which may wait for a refresh. */
+const STOP_MS = 140_000
+const STOPPING_VERBS = ["bootout", "disable", "restart", "stop"]
 /**
  * launchd needs about 5 s to forget an agent that has ended. Until then it rejects a new one of the
  * same name ("5: Input/output error").
@@ -202,6 +205,16 @@ export function brokenServiceText(profile: string): string | null {
   return missing === undefined ? null : `the service can't start, because ${missing} is gone`
 }
 
+/** Says that an earlier release has written the installed service. Null if none has. */
+export function outdatedServiceText(profile: string): string | null {
+  const { encoding = "utf8", newestSetting, path } = profileServiceDefinition(profile)
+  const text = tryOrNull(() => readFileSync(path, encoding))
+  if (text === null || text.includes(newestSetting)) return null
+  const risk =
+    process.platform === "win32" ? "it runs at a low priority" : "a shutdown can cut off a refresh"
+  return `${path} is outdated: ${risk}`
+}
+
 export const REPAIR_SERVICE = "to repair it: quorate service install"
 
 function runPatiently(words: ServiceManagerCommand): string | null {
@@ -235,7 +248,7 @@ function call([program, ...args]: ServiceManagerCommand): CallResult {
     stdout,
   } = spawnSync(program, args, {
     encoding: "utf8",
-    timeout: ANSWER_MS,
+    timeout: args.some((word) => STOPPING_VERBS.includes(word)) ? STOP_MS : ANSWER_MS,
     windowsHide: true,
     env: { ...process.env, ...runtimeDirectory() },
   })

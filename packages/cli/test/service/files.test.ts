@@ -27,7 +27,7 @@ function service(platform: NodeJS.Platform): Service {
 }
 
 test.runIf(isPosix)(
-  "a systemd unit passes the profile's path unchanged, and does not stop the refresh worker with the service",
+  "a systemd unit passes the profile's path unchanged, and waits for the refresh worker when it stops",
   () => {
     const { install, name, path, text } = service("linux")
 
@@ -35,13 +35,22 @@ test.runIf(isPosix)(
     expect(text).toContain(
       String.raw`ExecStart="/usr/bin/node" "/opt/quorate/entry.cjs" "run" "--profile" "/home/ada/My \"files\" & 100%% $$HOME/<q>"`,
     )
-    expect(text).toContain("KillMode=process")
+    expect(text).toContain("KillMode=control-group\nTimeoutStopSec=135\n")
     expect(install.slice(1)).toEqual([
       ["systemctl", "--user", "enable", `${name}.service`],
       ["systemctl", "--user", "restart", `${name}.service`],
     ])
   },
 )
+
+test.runIf(isPosix)("a dollar sign in the path of a unit's program is not escaped", () => {
+  pretend("linux")
+  const command = ["/opt/a$$b/node", "/opt/a$b/entry.cjs"]
+  const { text } = buildServiceDefinition({ profile: "/p", isDefault: true, command })
+
+  expect(text).toContain(`ExecStart="/opt/a$$b/node" "/opt/a$$b/entry.cjs"`)
+  expect(parseServiceCommand(text).slice(0, 2)).toEqual(command)
+})
 
 test.skipIf(spawnSync("systemd-analyze", ["--version"]).status !== 0)(
   "`systemd-analyze verify` accepts the unit",
@@ -105,6 +114,7 @@ test("a launch agent has a string of its own for each argument", () => {
 
   expect(text).toContain(`<string>/home/ada/My "files" &amp; 100% $HOME/&lt;q&gt;</string>`)
   expect(text).toMatch(/<key>AbandonProcessGroup<\/key>\s*<true\/>/)
+  expect(text).toMatch(/<key>ExitTimeOut<\/key>\s*<integer>60</)
   expect(install).toEqual([["launchctl", "bootstrap", `gui/${process.getuid?.()}`, path]])
 })
 

@@ -17,6 +17,7 @@ import {
 import { buildServiceDefinition } from "../../src/service/files.ts"
 import { pretend } from "../../../../test/helpers/portable.ts"
 import { replaceIn } from "../../../../test/io/machine/imitated.ts"
+import { checkService } from "../../src/doctor/primary.ts"
 import { run } from "../../src/commands/basic/run.ts"
 import type { Context } from "../../src/context.ts"
 import { directory } from "../../../../test/session/profiles.ts"
@@ -118,6 +119,27 @@ test.runIf(process.platform === "linux").each([stopService, uninstallService])(
     end(profile)
 
     await expect.poll(() => stopped?.aborted).toBe(true)
+  },
+)
+
+test.runIf(process.platform === "linux").each(["linux", "darwin", "win32"] as const)(
+  "on %s, doctor names a service that lacks the newest setting",
+  (platform) => {
+    const profile = directory()
+    vi.stubEnv("HOME", directory())
+    vi.stubEnv("PATH", "")
+    pretend(platform)
+    expect(checkService(profile)).toEqual([])
+    writeService(profile, ["node", "entry.cjs"])
+    expect(checkService(profile)).toEqual([])
+    const { encoding = "utf8", path } = profileServiceDefinition(profile)
+    const added = /TimeoutStopSec=.*|<key>ExitTimeOut<.*\n.*|<Priority>.*/
+
+    writeFileSync(path, readFileSync(path, encoding).replace(added, ""), { encoding })
+
+    expect(checkService(profile)).toMatchObject([
+      { result: "warn", detail: expect.stringContaining(`${path} is outdated`) },
+    ])
   },
 )
 

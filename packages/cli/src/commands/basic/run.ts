@@ -12,6 +12,7 @@ import { outdatedError } from "#admin/errors"
 import type { ClusterOptions, ClusterStatus, Session, SessionEvent } from "#api/types"
 import { systemClock } from "#internal/io/machine/clock"
 import { setServiceVariables } from "../../service/files.ts"
+import { waitUntilRefreshEnds } from "../../service/finish-refresh.ts"
 import { stopService } from "../../service/system.ts"
 import { type ProcessKind, stopSignal } from "../../service/stop-file.ts"
 import { waitForAbort, type Context } from "../../context.ts"
@@ -112,6 +113,8 @@ async function runMember(base: Context, options: Omit<RunOptions, "variable">): 
         await Promise.race([hosted, becomeWitness(session, signal, () => tell(event))])
       }
       await hosted
+      const isShutdown = signal.reason instanceof Interrupted && signal.reason.signal === "SIGTERM"
+      if (isShutdown && context.store === undefined) await waitUntilRefreshEnds(context.profile)
     } finally {
       ended.abort()
       await withTimeoutOrNull(systemClock, SERVING_MS, serving)
