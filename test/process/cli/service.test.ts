@@ -3,18 +3,20 @@ import { dirname, join } from "node:path"
 
 import { expect, test } from "vitest"
 
+import { open } from "../../session/profiles.ts"
 import { type Lab, lab } from "./quorate.ts"
 
 /**
  * A machine whose `systemctl` records its arguments and exits with `code`. Its service manager
  * looks in `units`, whatever the shell has set.
  */
-async function machine(code: number): Promise<Lab> {
+async function machine(code: number, isActive = true): Promise<Lab> {
   const one = await lab()
   await one.setUp()
   const log = join(one.directory, "log")
   const paths = `/run/user/0/systemd/user "${one.directory}/the units/systemd/user" /etc/xdg/systemd/user`
-  const show = `case "$*" in *UnitPath*) echo '${paths}'; exit ${code};; esac`
+  const failed = isActive ? "" : "*is-active*) exit 3;; "
+  const show = `case "$*" in *UnitPath*) echo '${paths}'; exit ${code};; ${failed}esac`
   for (const program of ["systemctl", "loginctl"]) {
     one.file(program, `#!/bin/sh\n${show}\necho "$*" >> '${log}'\nexit ${code}\n`, 0o700)
   }
@@ -29,6 +31,8 @@ test.runIf(process.platform === "linux")(
   "`service install` starts the member with the machine, and `service uninstall` removes everything",
   async () => {
     const one = await machine(0)
+    // This process stands in for the one that the service manager would start.
+    await open({ profile: one.profile })
     const { code, value } = await one.json("service", "install")
     const path = String(value["path"])
 
@@ -41,7 +45,7 @@ test.runIf(process.platform === "linux")(
     expect(await one.json("service", "uninstall")).toMatchObject({ value: { removed: true } })
     expect(existsSync(path)).toBe(false)
     expect(readFileSync(join(one.directory, "log"), "utf8")).toMatch(
-      /^--user daemon-reload\n--user enable quorate\S*\n--user restart .*\n.*enable-linger.*\n--user is-active .*\n--user disable --now/,
+      /^--user daemon-reload\n--user enable quorate\S*\n--user restart .*\n.*enable-linger.*\n(?:--user is-active .*\n)+--user disable --now/,
     )
   },
 )
@@ -56,5 +60,39 @@ test.runIf(process.platform === "linux")(
       stderr: expect.stringContaining("systemctl exited with 1"),
     })
     expect(await one.json("service", "status")).toMatchObject({ value: { installed: false } })
+  },
+)
+
+test.runIf(process.platform === "linux")(
+  "`service install` fails if the service ends at its start, even if an application answers instead",
+  async () => {
+    const one = await machine(0, false)
+    await open({ profile: one.profile })
+
+    expect(await one.run("service", "install")).toMatchObject({
+      code: 2,
+      stdout: "",
+      stderr: expect.stringMatching(/didn't keep running.*journalctl/s),
+    })
+    expect(await one.json("service", "status")).toMatchObject({ value: { installed: false } })
+  },
+)
+
+test.runIf(process.platform === "linux")(
+  "`up` runs quorate in the background if the service ends at its start, and says so",
+  { tags: "long" },
+  async () => {
+    const one = await machine(0, false)
+    await one.loggedIn()
+
+    const { code, stderr, stdout } = await one.start("up", "--yes").ended
+
+    expect(code).toBe(0)
+    expect(stderr).toContain("didn't keep running")
+    expect(stdout).toContain("until the machine restarts")
+    expect(await one.json("service", "status")).toMatchObject({
+      value: { installed: false, running: true },
+    })
+    await one.run("down")
   },
 )

@@ -6,6 +6,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises"
 
+import { type QuorateError, retryableError } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { cliPrefixForProfile } from "#gateway/clients"
 import { connectToPrimary } from "#admin/primary"
@@ -19,6 +20,7 @@ import { canAsk, confirmed } from "../terminal/confirm.ts"
 import {
   hasServiceManager,
   installService,
+  type ServiceInstallResult,
   serviceState,
   stopService,
   uninstallService,
@@ -32,50 +34,103 @@ export type MemberRestartMode = "always" | "session" | "background"
 
 /** How long the member may take to start or to end, in ms. A busy machine needs several seconds. */
 const STARTING_MS = 30_000
+/** A process that can't run the member ends within this time, in ms. */
+const FAILING_MS = 2_000
 const GREETING_MS = 3_000
+const LOOK_MS = 100
 
 export function hasLastingMember(profile: string): boolean {
   return hasBackgroundProcess(profile) || serviceState(profile).running
 }
 
 /**
- * Starts the member. Waits until it answers, but no longer than half a minute.
+ * Starts the member, in the background if the system can't start it as a service.
  *
  * @param isInstalled - false lets the member run only until the machine restarts.
+ * @throws QuorateError `TIMEOUT` if it doesn't answer.
  */
 export async function startLastingMember(
-  { output, profile, signal }: Context,
+  context: Context,
   isInstalled = true,
 ): Promise<MemberRestartMode> {
-  const installed = isInstalled ? installService(profile) : null
-  if (installed?.type === "refused") output.note(`the system cannot start it: ${installed.why}`)
-  // The service and the background process need the same lock: only one may run.
-  if (installed?.type === "installed") await endBackground(profile)
-  else if (!hasBackgroundProcess(profile)) startBackground(profile)
-  await started(profile, signal)
-  if (installed?.type !== "installed") return "background"
-  return installed.always ? "always" : "session"
+  const { output, profile } = context
+  const installed = isInstalled ? await startService(context) : null
+  if (installed?.type === "installed") return installed.always ? "always" : "session"
+  if (installed !== null) output.note(`the system cannot start it: ${installed.why}`)
+  if (!hasBackgroundProcess(profile)) startBackground(profile)
+  if (await answers(context, { runs: () => hasBackgroundProcess(profile) })) return "background"
+  throw notAnswering(`${cliPrefixForProfile(profile)} run`)
 }
 
-/** Waits until the member answers, but no longer than half a minute. */
-async function started(profile: string, signal: AbortSignal): Promise<void> {
-  const endsAtMs = performance.now() + STARTING_MS
-  while (!(await hasPrimary(profile)) && performance.now() < endsAtMs)
-    await sleep(100, undefined, { signal })
+/**
+ * Installs the service in place of a background process, and waits until it answers. A service that
+ * ends instead is removed, because the system would start it again and again.
+ *
+ * @throws QuorateError `TIMEOUT` if it runs, but doesn't answer.
+ */
+export async function startService(context: Context): Promise<ServiceInstallResult> {
+  const { profile } = context
+  const installed = installService(profile)
+  if (installed.type === "refused") return installed
+  const hadBackground = await endBackground(profile)
+  const runs = (): boolean => serviceState(profile).running
+  // Only systemd has started the process by the time that its command returns.
+  const hasEnded = (): boolean => process.platform === "linux" && !runs()
+  if (await answers(context, { runs, hasEnded })) return installed
+  const { log } = installed.service
+  if (runs()) throw notAnswering(log ?? `${cliPrefixForProfile(profile)} doctor`)
+  uninstallService(profile)
+  if (hadBackground) startBackground(profile)
+  const why = "the service was installed, but didn't keep running"
+  return { type: "refused", why: log === undefined ? why : `${why} (see \`${log}\`)` }
+}
+
+function notAnswering(step: string): QuorateError {
+  return retryableError("TIMEOUT", "quorate was started, but doesn't answer", `to see why: ${step}`)
+}
+
+interface StartedProcess {
+  readonly runs: () => boolean
+  /** Absent if an ended process can't be told from one that hasn't begun yet. */
+  readonly hasEnded?: () => boolean
+}
+
+/** Waits until the process runs and the member answers, but no longer than half a minute. */
+async function answers(
+  { profile, signal }: Context,
+  { hasEnded, runs }: StartedProcess,
+): Promise<boolean> {
+  const fromMs = performance.now()
+  // A primary process that is there already may be another program, and the new one may still fail.
+  const provenAtMs = fromMs + ((await hasPrimary(profile)) ? FAILING_MS : 0)
+  while (hasEnded?.() !== true && performance.now() - fromMs < STARTING_MS) {
+    const contact = performance.now() < provenAtMs ? null : await contactPrimary(profile)
+    // A primary process of another release may refuse this one.
+    if ((contact === "link" || contact === "refused") && runs()) return true
+    await sleep(LOOK_MS, undefined, { signal })
+  }
+  return false
 }
 
 /** Whether any process runs the member now: the service, an application, or a short command. */
 export async function hasPrimary(profile: string): Promise<boolean> {
+  return (await contactPrimary(profile)) !== "absent"
+}
+
+async function contactPrimary(
+  profile: string,
+): Promise<Awaited<ReturnType<typeof connectToPrimary>>["type"]> {
   const { hostSecret, socket } = openProfileDirectory(profile)
   const contact = await connectToPrimary(socket, GREETING_MS, undefined, hostSecret)
   if (contact.type === "link") contact.link.close()
-  return contact.type !== "absent"
+  return contact.type
 }
 
 /** Restarts what keeps running, so that it uses this version of the program. */
-export async function restartWithThisVersion(profile: string): Promise<void> {
-  if (serviceState(profile).running) installService(profile)
-  else if (await endBackground(profile)) startBackground(profile)
+export async function restartWithThisVersion(context: Context): Promise<void> {
+  const isService = serviceState(context.profile).running
+  if (isService || (await endBackground(context.profile)))
+    await startLastingMember(context, isService)
 }
 
 /**
@@ -83,7 +138,7 @@ export async function restartWithThisVersion(profile: string): Promise<void> {
  * afterwards.
  */
 export async function whileStopped<T>(context: Context, work: () => Promise<T>): Promise<T> {
-  const { profile, signal } = context
+  const { profile } = context
   const service = serviceState(profile).running
   if (service) stopService(profile)
   else if (!(await endBackground(profile))) return work()
@@ -91,10 +146,7 @@ export async function whileStopped<T>(context: Context, work: () => Promise<T>):
   try {
     return await work()
   } finally {
-    if (service) installService(profile)
-    else startBackground(profile)
-    // Otherwise the command's next step would find that the member doesn't run here.
-    await started(profile, signal)
+    await startLastingMember(context, service)
   }
 }
 

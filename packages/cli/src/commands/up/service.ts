@@ -5,19 +5,20 @@
 
 import { usageError } from "#base/errors"
 import { endBackground, hasBackgroundProcess } from "../../service/background.ts"
+import { startService } from "../../service/keep-running.ts"
 import type { Context } from "../../context.ts"
 import {
   brokenServiceText,
-  installService,
   REPAIR_SERVICE,
   serviceState,
   uninstallService,
 } from "../../service/system.ts"
 import { requireProfile } from "../../with-session.ts"
 
-export async function install({ output, profile }: Context): Promise<void> {
+export async function install(context: Context): Promise<void> {
+  const { output, profile } = context
   requireProfile(profile)
-  const installed = installService(profile)
+  const installed = await startService(context)
   if (installed.type === "refused") {
     throw usageError(
       "USAGE",
@@ -25,7 +26,6 @@ export async function install({ output, profile }: Context): Promise<void> {
       "`quorate up` can keep it running in the background until the machine restarts",
     )
   }
-  await endBackground(profile)
   const { always, service } = installed
   const when = always ? "with the machine" : "whenever you log in to this machine"
   output.answer(
