@@ -10,6 +10,7 @@
 import type { Entry } from "../core/raft/types.ts"
 import type { SignedEntry } from "../core/refresh/state/apply-signed.ts"
 import type { MemberId, ResultEntry } from "../core/refresh/types.ts"
+import type { LocalLogout } from "./local-logout.ts"
 import type { LoginRunner } from "./login-runner.ts"
 import type { ClusterLogout } from "./logout.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
@@ -23,6 +24,8 @@ export interface ClusterLoginOptions {
   readonly loginRunner: LoginRunner
   /** Before a refresh, asks the other members whether they have a newer pair. */
   readonly peerCheck: PeerCheck
+  /** Says whether this device may use the login after a logout. */
+  readonly localLogout: LocalLogout
   /** Tells the other members of a logout, also without a quorum. */
   readonly logout: ClusterLogout
   /** Retries revocations until the authorization server confirms them. */
@@ -36,6 +39,7 @@ export interface ClusterLoginOptions {
 
 export class ClusterLogin {
   readonly finalResults: PostRemovalResults
+  readonly localLogout: LocalLogout
   readonly logout: ClusterLogout
   readonly peerCheck: PeerCheck
   readonly loginRunner: LoginRunner
@@ -46,6 +50,7 @@ export class ClusterLogin {
   constructor(options: ClusterLoginOptions) {
     this.#options = options
     this.finalResults = options.finalResults
+    this.localLogout = options.localLogout
     this.logout = options.logout
     this.peerCheck = options.peerCheck
     this.loginRunner = options.loginRunner
@@ -100,7 +105,7 @@ export class ClusterLogin {
     const { runner, stateMachine } = this.#options.replicatedLog.parts
     const { entry, verdict } = applied
     if (entry.type === "logout" && verdict.type === "applied")
-      this.loginRunner.commands.logoutCommitted(entry.epoch)
+      this.localLogout.end({ epoch: entry.epoch, revokes: false })
     this.loginRunner.applied(applied, ours)
     if (runner.status.role !== "leader" || !isPairFromRemovedMember(applied, stateMachine.state))
       return
@@ -128,13 +133,12 @@ export class ClusterLogin {
   }
 
   compacted(): void {
-    this.loginRunner.commands.snapshotSaved()
     // A response for the current pair is left in the journal, and the log may lack the pair in it.
     if (this.loginRunner.forgetHistory()) void this.loginRunner.effectRunner.offerFoundPairs()
   }
 
   batchDone(): void {
-    this.loginRunner.commands.progress(this.#options.replicatedLog.parts.runner.status.quorum)
+    this.localLogout.progress({ hasQuorum: this.#options.replicatedLog.parts.runner.status.quorum })
     this.peerCheck.pairChanged()
     const { lockWatch, planner } = this.loginRunner
     lockWatch.update(this.#options.replicatedLog.isCaughtUp && !planner.needsRefresh)

@@ -7,14 +7,14 @@
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { TokenPair } from "../core/refresh/types.ts"
 import type { CurrentToken, RefusedTarget } from "../core/ports/coordinator.ts"
-import type { LoginCommands } from "./login.ts"
+import type { LogoutView } from "./login.ts"
 import { sameToken } from "./remote/ipc-client.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 
 export interface ServedTokenOptions {
   readonly planner: RefreshPlanner
   readonly stateMachine: StateMachine
-  readonly loginCommands: LoginCommands
+  readonly localLogout: LogoutView
   readonly isRemoved: () => boolean
   /** Targets that the server gives no token for. */
   readonly refused: () => readonly RefusedTarget[]
@@ -44,8 +44,8 @@ export class ServedToken {
   }
 
   #newest(): CurrentToken | null {
-    const { loginCommands, planner, isRemoved, stateMachine } = this.#options
-    if (isRemoved() || loginCommands.isLoggedOut() || loginCommands.isWithheld()) return null
+    const { localLogout, planner, isRemoved, stateMachine } = this.#options
+    if (isRemoved() || localLogout.verdict() !== "serve") return null
     const { uncommittedPair } = planner
     if (uncommittedPair === null) return stateMachine.token
     if (this.#uncommitted?.of !== uncommittedPair)

@@ -15,7 +15,6 @@ import type { Log } from "../core/ports/log.ts"
 import type { LoginNotesStore } from "../core/ports/login-notes.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
-import type { BlobStore } from "../core/ports/storage.ts"
 import type { SendExchange } from "../core/ports/token-endpoint.ts"
 import type { MessageSender } from "../core/ports/transport.ts"
 import type { ProposalEnd } from "../core/raft/types.ts"
@@ -39,7 +38,7 @@ import type {
 } from "../core/ports/coordinator.ts"
 import { ServedToken } from "./current-token.ts"
 import { logApplied, logPlannerInput, logRetry } from "./log.ts"
-import { LoginCommands } from "./login.ts"
+import { LoginCommands, type LogoutView } from "./login.ts"
 import type { Peers } from "./raft/peers.ts"
 import type { Proposals, SharedLog } from "./raft/proposals.ts"
 import { LockWatch } from "./refresh/lock-watch.ts"
@@ -102,6 +101,7 @@ export interface LoginRunnerOptions {
   readonly hasStandby: () => boolean
   readonly peerCheck: PeerKnowledge
   readonly oldDisk: RestoredDisk
+  readonly localLogout: LogoutView
   /** No refresh starts while the pair of an old cluster is being carried over. */
   readonly carryOver: { readonly isPending: boolean }
 
@@ -119,7 +119,6 @@ export interface LoginRunnerOptions {
   readonly identity: Identity
   readonly crypto: Crypto
   readonly random: Random
-  readonly storage: BlobStore
   readonly network: (() => string | null) | undefined
   readonly programs: SharedPrograms | undefined
   readonly notes: LoginNotesStore | undefined
@@ -165,7 +164,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.#options = options
     const { clock, crypto, endpoint, identity, notes, owner, patientClock, planner } = options
     const { members, peers, programs, proposals, random, rank, self, send } = options
-    const { server, stateMachine, storage, transport, worker } = options
+    const { localLogout, server, stateMachine, transport, worker } = options
     const decide = (input: PlannerInput): void => this.decide(input)
     this.planner = planner
     const targets = new Targets({
@@ -192,14 +191,14 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.lockWatch = new LockWatch({ proposals, self, stateMachine, watchdog: worker.watchdog })
     this.effectRunner = this.#effectRunner()
     this.commands = new LoginCommands(
-      { crypto, identity, members, notes, programs, self, storage },
+      { crypto, identity, localLogout, members, notes, programs, self },
       stateMachine,
       proposals,
     )
     this.#callersToken = new ServedToken({
       changed: (token) => this.#tokenChanged(token),
       isRemoved: () => owner.isRemoved,
-      loginCommands: this.commands,
+      localLogout,
       planner,
       refused: () => targets.refused,
       stateMachine,
@@ -250,7 +249,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       fallback: planner.refreshPolicy.fallback,
       hasLeader: () => planner.hasLeader,
       hasStandby,
-      isLoggedOut: () => this.commands.isLoggedOut(),
+      isLoggedOut: () => this.#options.localLogout.verdict() === "end",
       isOver: () => owner.isOver,
       log,
       oldDisk,

@@ -3,10 +3,11 @@
  * that a quorum commits. If two of them compete, core/refresh/state/apply.ts decides.
  */
 
-import { QuorateError, deviceRemovedError, tryOrNull } from "../core/base/errors.ts"
+import { QuorateError, deviceRemovedError } from "../core/base/errors.ts"
 import { fitsInLogEntry } from "../core/oauth/answers/tokens.ts"
 import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts"
-import { findMemberById, wasRemoved } from "../core/refresh/state/members.ts"
+import type { LoginVerdict } from "../core/refresh/logout-record.ts"
+import { wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
 import { previewTakeOver, type TakeOverPreview } from "../core/status/takeover-risk.ts"
 import type { ClusterState, Epoch, Lineage, MemberId, TokenPair } from "../core/refresh/types.ts"
@@ -15,7 +16,6 @@ import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { LoginNotesStore } from "../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../core/ports/shared-programs.ts"
-import type { BlobName, BlobStore } from "../core/ports/storage.ts"
 import { differingSetting } from "../io/wire/options/settings.ts"
 import { supportsIdempotencySecret } from "./compat/idempotency-secret.ts"
 import type { Proposals } from "./raft/proposals.ts"
@@ -25,11 +25,19 @@ import { lineagesToRemember, isKnownLogin } from "./state/known-login.ts"
 import { serializeRefreshSecret } from "./state/refresh-secret.ts"
 import { clientSecretEncryptionContext, type StateMachine } from "./state/state-machine.ts"
 
+/** What this device knows about logouts that the log may lack. See `local-logout.ts`. */
+export interface LogoutView {
+  /** @param state defaults to the applied state. */
+  verdict(state?: ClusterState): LoginVerdict
+  /** True if this member has to get a logout into the log. */
+  readonly isPending: boolean
+}
+
 export interface LoginCommandsOptions {
   readonly self: MemberId
   readonly crypto: Crypto
   readonly identity: Identity
-  readonly storage: BlobStore
+  readonly localLogout: LogoutView
   /**
    * Returns the cluster's members. Undefined if unknown processes refresh the login too, perhaps
    * with an older release.
@@ -39,32 +47,15 @@ export interface LoginCommandsOptions {
   readonly notes: LoginNotesStore | undefined
 }
 
-const NOTHING = new Uint8Array(0)
-
 export class LoginCommands {
   readonly #options: LoginCommandsOptions
   readonly #stateMachine: StateMachine
   readonly #proposals: Proposals
-  /**
-   * The newest epoch that was logged out only on this member. It invalidates all earlier ones too.
-   * 0 if there is none.
-   */
-  #loggedOutEpoch: Epoch
-  /**
-   * The newest epoch that may have begun before this device's user logged out. Clocks can't tell,
-   * so it is infinite until an entry proposed after that logout is applied. 0 if there is none.
-   */
-  #withheldEpoch: Epoch
-  #isProposingLogout = false
   /** How often this member's user has asked for a logout in this run. */
   #logoutRequests = 0
-  /** True if the logout that waits for a quorum should also revoke the login at the server. */
-  #hasRevoked = false
 
   constructor(options: LoginCommandsOptions, stateMachine: StateMachine, proposals: Proposals) {
     this.#options = options
-    this.#loggedOutEpoch = readEpoch(options.storage, "logout")
-    this.#withheldEpoch = readEpoch(options.storage, "withheld")
     this.#stateMachine = stateMachine
     this.#proposals = proposals
   }
@@ -122,7 +113,8 @@ export class LoginCommands {
     const knownToken = this.#tokenOfKnownLogin(login, lineage)
     if (knownToken !== null) return knownToken
     // This member may have heard of a logout before it has the log up to there.
-    if (this.isLogoutPending) await this.#proposals.until(() => !this.isLogoutPending)
+    const { localLogout } = this.#options
+    if (localLogout.isPending) await this.#proposals.until(() => !localLogout.isPending)
     if (isCancelled()) throw loggedOutMeanwhile()
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
     const pair = this.#firstPair(login, refreshToken, lineage, epoch)
@@ -199,9 +191,10 @@ export class LoginCommands {
    */
   #tokenOfKnownLogin(login: LoginTokens, lineage: Lineage): CurrentToken | null {
     const { state, token } = this.#stateMachine
-    if (login.after !== undefined || this.isLoggedOut()) return null
+    const verdict = this.#options.localLogout.verdict()
+    if (login.after !== undefined || verdict === "end") return null
     if (!isKnownLogin(state, this.#box(), lineage, login)) return null
-    if (this.isWithheld()) {
+    if (verdict === "withhold") {
       const message = "this device was logged out after these tokens were issued"
       throw new QuorateError("LOGIN_REQUIRED", "login", message, { hint: "call `login()`" })
     }
@@ -229,36 +222,8 @@ export class LoginCommands {
     return { parameters: [], ...refreshParameters, idempotencySecret: crypto.digest(signature) }
   }
 
-  /** Returns true if this device has logged out. The log may not know it yet. */
-  isLoggedOut({ epoch, pair }: ClusterState = this.#stateMachine.state): boolean {
-    return pair !== null && this.#loggedOutEpoch >= epoch
-  }
-
-  /**
-   * Returns true if this device's user has logged out, and the cluster's login may be older than
-   * that. The login may go on elsewhere, but callers here get none of its tokens.
-   */
-  isWithheld(): boolean {
-    const { epoch, pair } = this.#stateMachine.state
-    return pair !== null && this.#withheldEpoch >= epoch
-  }
-
-  /** False until the log has shown which logins came before the logout of this device's user. */
-  get isLogoutOrdered(): boolean {
-    return this.#withheldEpoch !== Infinity
-  }
-
-  /** True if this member has to get a logout into the log. */
-  get isLogoutPending(): boolean {
-    return this.isLoggedOut() || !this.isLogoutOrdered
-  }
-
-  get loggedOutEpoch(): Epoch {
-    return this.#loggedOutEpoch
-  }
-
   previewTakeOver(quorum: boolean, hasPrevious: boolean): TakeOverPreview {
-    if (this.isLoggedOut() || this.isWithheld()) return { type: "hopeless" }
+    if (this.#options.localLogout.verdict() !== "serve") return { type: "hopeless" }
     return previewTakeOver(this.#stateMachine.planned(), this.#options.self, quorum, hasPrevious)
   }
 
@@ -274,139 +239,21 @@ export class LoginCommands {
     const { epoch, pair } = this.#stateMachine.state
     if (pair === null) return
     throwIfForbiddenHere("log out", this.#stateMachine.devices())
-    this.#hasRevoked = revokes
-    await this.#submitLogout(epoch)
+    await submitLogout(this.#proposals, { epoch, revokes })
   }
 
   /** A login that still waits for the log must not undo this logout. */
   logoutRequested(): void {
     this.#logoutRequests += 1
   }
-
-  /**
-   * Withholds every login that was committed before now, including those that this member hasn't
-   * heard of. {@link LoginCommands.progress} finds out which these are.
-   *
-   * @throws QuorateError kind `store`. They are then withheld until the process exits.
-   */
-  withholdEarlierLogins(): void {
-    this.#withheldEpoch = Infinity
-    this.#saveWithheld()
-  }
-
-  #withholdUpTo(epoch: Epoch): void {
-    this.#withheldEpoch = epoch
-    // If the disk is full, this holds until the process exits.
-    tryOrNull(() => this.#saveWithheld())
-  }
-
-  #saveWithheld(): void {
-    this.#options.storage.writeBlob("withheld", Buffer.from(String(this.#withheldEpoch), "utf8"))
-  }
-
-  /**
-   * Stops using the logins up to this epoch, also after a restart. {@link LoginCommands.progress}
-   * proposes the logout.
-   *
-   * @throws QuorateError kind `store`.
-   */
-  logOutHere(epoch: Epoch, revokes: boolean, quorum: boolean): void {
-    if (epoch < Math.max(this.#loggedOutEpoch, this.#stateMachine.state.epoch)) return
-    const isRepeated = epoch === this.#loggedOutEpoch
-    this.#hasRevoked = revokes || (isRepeated && this.#hasRevoked)
-    this.#loggedOutEpoch = epoch
-    try {
-      // First, because callers hear of the logout as soon as it is proposed.
-      this.#saveLogout(epoch)
-    } finally {
-      this.progress(quorum)
-    }
-  }
-
-  /**
-   * Called before callers hear of a committed logout. The next snapshot comes later, and a process
-   * that restarts from the previous one must not serve that login again.
-   */
-  logoutCommitted(epoch: Epoch): void {
-    // If the disk fails, the snapshot reports that.
-    tryOrNull(() => readEpoch(this.#options.storage, "logout") < epoch && this.#saveLogout(epoch))
-  }
-
-  /**
-   * Called when a snapshot has the committed logouts. Their mark must not outlive it: a recovery
-   * from an older log uses the same epochs again, and the mark would end those logins.
-   */
-  snapshotSaved(): void {
-    const { storage } = this.#options
-    const saved = readEpoch(storage, "logout")
-    if (saved <= this.#loggedOutEpoch || saved >= this.#stateMachine.state.epoch) return
-    tryOrNull(() => storage.writeBlob("logout", Buffer.from(String(this.#loggedOutEpoch), "utf8")))
-  }
-
-  /**
-   * Called when this member has caught up with a recovered cluster, and handed in its pair. That
-   * log may be older than the logouts here, and uses their epochs again for logins that follow
-   * them.
-   *
-   * @throws QuorateError kind `store`.
-   */
-  carriedOver(): void {
-    const { epoch } = this.#stateMachine.state
-    if (this.isLogoutOrdered && this.#withheldEpoch > epoch) this.#withholdUpTo(epoch)
-    if (this.#loggedOutEpoch <= epoch) return
-    this.#saveLogout(epoch)
-    this.#loggedOutEpoch = epoch
-  }
-
-  #saveLogout(epoch: Epoch): void {
-    const { storage } = this.#options
-    storage.writeBlob("logout", Buffer.from(String(epoch), "utf8"))
-    storage.writeBlob("view", NOTHING)
-  }
-
-  /**
-   * Called after each batch of inputs. As soon as there is a quorum, proposes a logout that the
-   * others don't know yet. If the login that it names is over, the entry changes nothing, but its
-   * place in the log still orders the logout.
-   */
-  progress(quorum: boolean): void {
-    if (!quorum || this.#isProposingLogout || !this.isLogoutPending) return
-    const member = findMemberById(this.#stateMachine.state, this.#options.self)
-    // The log ignores the logout of a member that may not refresh, so its entry only serves to
-    // order the logout. That member may not have known its rights when its user logged out.
-    if (member === undefined || (member.capability !== "full" && this.isLogoutOrdered)) return
-    this.#isProposingLogout = true
-    void this.#proposeLogout()
-  }
-
-  async #proposeLogout(): Promise<void> {
-    try {
-      // Only an entry that was proposed after the user's last logout can order it.
-      let logoutRequests: number
-      do {
-        logoutRequests = this.#logoutRequests
-        await this.#submitLogout(Math.min(this.#stateMachine.state.epoch, this.#loggedOutEpoch))
-      } while (logoutRequests !== this.#logoutRequests)
-      const { state } = this.#stateMachine
-      const isWitness = findMemberById(state, this.#options.self)?.capability === "witness"
-      const hasTokens = state.pair !== null && !isWitness
-      if (!this.isLogoutOrdered) this.#withholdUpTo(hasTokens ? state.epoch : 0)
-      this.#proposals.progress()
-    } catch {
-      // The next `progress` with a quorum proposes it again.
-    } finally {
-      this.#isProposingLogout = false
-    }
-  }
-
-  async #submitLogout(epoch: Epoch): Promise<void> {
-    const type = this.#hasRevoked ? "revoking-logout" : "plain"
-    await this.#proposals.submit({ type: "logout", epoch }, undefined, { type })
-  }
 }
 
-function readEpoch(storage: LoginCommandsOptions["storage"], name: BlobName): Epoch {
-  return Number(Buffer.from(storage.readBlob(name) ?? []).toString("utf8"))
+export async function submitLogout(
+  proposals: Proposals,
+  { epoch, revokes }: { readonly epoch: Epoch; readonly revokes: boolean },
+): Promise<void> {
+  const type = revokes ? "revoking-logout" : "plain"
+  await proposals.submit({ type: "logout", epoch }, undefined, { type })
 }
 
 function loggedOutMeanwhile(): QuorateError {

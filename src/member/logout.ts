@@ -10,7 +10,7 @@
  * such a login if it is older. A device that keeps its login doesn't count as logged out.
  *
  * A notice never ends a newer login, since that may have followed it. But the user may also have
- * made that login before the logout, so this device withholds it (`LoginCommands.isWithheld`).
+ * made that login before the logout, so this device withholds it (`LogoutRecord.withholds`).
  *
  * A notice only makes a member stop using a login, so no state of the log depends on it.
  */
@@ -18,19 +18,20 @@
 import { tryOrNull } from "../core/base/errors.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
-import type { Storage } from "../core/ports/storage.ts"
 import type { LogoutNotice, WireMessage, Transport } from "../core/ports/transport.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import { findMemberWithSameKey, isFullMember, wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
 import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
 import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"
+import type { LocalLogout } from "./local-logout.ts"
 import type { LoginRunner } from "./login-runner.ts"
 import type { AddressBook } from "./raft/address-book.ts"
 import type { Peers } from "./raft/peers.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { StateMachine } from "./state/state-machine.ts"
+import type { MemberStore } from "./store.ts"
 import type { ServerClock } from "./time/server-clock.ts"
 
 export interface ClusterLogoutOptions {
@@ -46,9 +47,10 @@ export interface ClusterLogoutOptions {
   readonly self: MemberId
   readonly server: ServerClock
   readonly stateMachine: StateMachine
-  readonly storage: Storage
+  readonly storage: MemberStore
   readonly transport: Transport
   readonly carryOver: { readDisk(): StateMachine }
+  readonly localLogout: LocalLogout
   readonly loginRunner: LoginRunner
   readonly replicatedLog: ReplicatedLog
   readonly statusChanged: () => void
@@ -85,8 +87,8 @@ export class ClusterLogout {
    * @throws QuorateError `DECLINED` if this member may not log out; kind `store`.
    */
   async logOut(revokes: boolean): Promise<void> {
-    const { identity, loginRunner, proposals, replicatedLog, self } = this.#options
-    const { server, stateMachine, transport } = this.#options
+    const { identity, localLogout, loginRunner, proposals, replicatedLog, self } = this.#options
+    const { server, stateMachine, storage, transport } = this.#options
     const { state } = stateMachine
     loginRunner.commands.logoutRequested()
     const disk = this.#options.carryOver.readDisk().state
@@ -94,28 +96,26 @@ export class ClusterLogout {
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
     if (newest !== null) throwIfForbiddenHere("log out", stateMachine.devices())
-    const withhold = (): void => {
-      if (mayMissLogins(disk, self) || mayMissLogins(state, self))
-        loginRunner.commands.withholdEarlierLogins()
-    }
+    if (mayMissLogins(disk, self) || mayMissLogins(state, self)) localLogout.withholdEarlierLogins()
     if (newest === null && !mayOthersHaveOwn) {
-      withhold()
-      return loginRunner.commands.progress(replicatedLog.hasQuorum)
+      localLogout.progress(replicatedLog)
+      return storage.flush()
     }
-    // If the disk fails, the known login must still end here. That step reports the failure.
-    tryOrNull(withhold)
     // A peer may have logged in for itself since it last confirmed.
     this.#confirmed.clear()
     const hadQuorum = replicatedLog.hasQuorum
-    this.#logOutHere(epoch, revokes)
-    if (stateMachine.state.members.length === 1 && stateMachine.state.epoch > epoch) return
+    this.#logOutHere({ epoch, revokes })
+    if (stateMachine.state.members.length === 1 && stateMachine.state.epoch > epoch)
+      return storage.flush()
     const atMs = Math.max(Math.round(server.nowMs()), 0)
     const fields = { type: "logout", by: self, epoch, revokes, atMs } as const
     this.#spread({ ...fields, signature: identity.sign(this.#statement(fields)) })
+    // The peers are told even if the disk fails, but the user must know that a restart may undo it.
+    storage.flush()
     // An idle connection may lead to a machine that is asleep or has moved.
     transport.kick()
     const isDecided = (): boolean =>
-      loginRunner.commands.isLogoutOrdered && (newest === null || stateMachine.state.epoch > epoch)
+      localLogout.isOrdered && (newest === null || stateMachine.state.epoch > epoch)
     const isConfirmed = (): boolean => this.#awaited().every((id) => this.#hasConfirmed(id, epoch))
     const ignore = (): void => {}
     await proposals
@@ -137,9 +137,9 @@ export class ClusterLogout {
 
   /** Whether the peer has confirmed the logout. Undefined if this member isn't logged out. */
   isLoggedOut(id: MemberId): boolean | undefined {
-    const { loginRunner, self, stateMachine } = this.#options
+    const { localLogout, self, stateMachine } = this.#options
     const { epoch, pair } = stateMachine.state
-    if (id === self || epoch === 0 || (pair !== null && !loginRunner.commands.isLoggedOut()))
+    if (id === self || epoch === 0 || (pair !== null && localLogout.verdict() !== "end"))
       return undefined
     const ended = pair === null ? epoch - 1 : epoch
     return this.#hasConfirmed(id, Math.max(ended, this.#notice?.epoch ?? 0))
@@ -190,7 +190,9 @@ export class ClusterLogout {
     this.#endOwnLogin(notice)
     // The notice ends no login that this member hasn't seen yet. Otherwise a stolen device could
     // name a high epoch, and so end all future logins.
-    this.#logOutHere(Math.min(epoch, disk.epoch), revokes)
+    this.#logOutHere({ epoch: Math.min(epoch, disk.epoch), revokes })
+    // Only a saved logout is confirmed.
+    this.#options.storage.flush()
     if (disk.epoch < epoch || (this.#newestLogin(disk) ?? 0) > epoch) return
     // A login that this device has made for itself after that logout stays.
     if ((ownLoginEpoch?.() ?? 0) <= epoch) transport.send(from, { type: "logged-out", epoch })
@@ -217,24 +219,22 @@ export class ClusterLogout {
     return (disk.pair ?? this.#options.stateMachine.state.pair)?.epoch ?? null
   }
 
-  #logOutHere(epoch: Epoch, revokes: boolean): void {
-    const { loginRunner, replicatedLog, stateMachine, statusChanged } = this.#options
-    const isSecond = stateMachine.state.pair === null && epoch > loginRunner.commands.loggedOutEpoch
-    try {
-      loginRunner.commands.logOutHere(epoch, revokes, replicatedLog.hasQuorum)
-    } finally {
-      loginRunner.tokenChanged()
-      loginRunner.updateStage()
-      // Neither the token nor the stage changes.
-      if (isSecond) statusChanged()
-    }
+  #logOutHere(logout: { readonly epoch: Epoch; readonly revokes: boolean }): void {
+    const { localLogout, loginRunner, replicatedLog, stateMachine, statusChanged } = this.#options
+    const { epoch, pair } = stateMachine.state
+    const isSecond = pair === null && logout.epoch > localLogout.endedEpoch
+    if (logout.epoch >= epoch) localLogout.end(logout)
+    localLogout.progress(replicatedLog)
+    loginRunner.tokenChanged()
+    loginRunner.updateStage()
+    // Neither the token nor the stage changes.
+    if (isSecond) statusChanged()
   }
 
   #spread(notice: LogoutNotice): void {
     const { peers, storage } = this.#options
     this.#notice = notice
-    // If the disk is full, it is passed on until the process exits.
-    tryOrNull(() => storage.writeBlob("logout-notice", encodeMessage(notice)))
+    storage.writeBlobEventually("logout-notice", encodeMessage(notice))
     for (const id of peers.connected()) this.#tell(id)
   }
 

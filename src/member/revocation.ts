@@ -14,12 +14,11 @@ import { serverOfSettings } from "../core/oauth/servers/find.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { DeletedLogin } from "../core/ports/commands.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
-import type { Storage } from "../core/ports/storage.ts"
 import type { SendExchange } from "../core/ports/token-endpoint.ts"
 import type { SurveyResponse } from "../core/ports/transport.ts"
 import { majority } from "../core/raft/quorum.ts"
 import type { Epoch, MemberId } from "../core/refresh/types.ts"
-import type { LoginCommands } from "./login.ts"
+import type { LogoutView } from "./login.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { RaftRunner } from "./raft/runner.ts"
@@ -30,6 +29,7 @@ import {
   toReleasedSecret,
 } from "./state/refresh-secret.ts"
 import type { StateMachine } from "./state/state-machine.ts"
+import type { MemberStore } from "./store.ts"
 import type { CurrentEndpoint } from "./types.ts"
 
 export interface RevocationOptions {
@@ -88,9 +88,9 @@ export interface PendingRevocationsOptions {
   readonly self: MemberId
   readonly send: SendExchange
   readonly stateMachine: StateMachine
-  readonly storage: Storage
+  readonly storage: MemberStore
   readonly carryOver: { readDisk(): StateMachine }
-  readonly commands: LoginCommands
+  readonly localLogout: LogoutView
   readonly endpoint: CurrentEndpoint
   readonly isOver: () => boolean
   readonly replicatedLog: ReplicatedLog
@@ -184,12 +184,12 @@ export class PendingRevocations {
 
   /** True if nothing suggests a newer login that this member has missed. */
   #mayRetryAlone(login: PendingRevocation, newestOfPeers: Epoch): boolean {
-    const { carryOver, clock, commands } = this.#options
+    const { carryOver, clock, localLogout } = this.#options
     if (login.isKnownToPeers === true || newestOfPeers > login.epoch) return false
     if (clock.wallMs() - login.sinceMs > WITHOUT_QUORUM_MS) return false
     // The newest entries on the disk may not be applied yet.
     const { state } = carryOver.readDisk()
-    return state.pair === null || commands.isLoggedOut(state)
+    return state.pair === null || localLogout.verdict(state) === "end"
   }
 
   /** Called when a peer has confirmed the logout of the logins up to this epoch. */
@@ -245,9 +245,9 @@ export class PendingRevocations {
 
   /** True if the logout has failed, or the process was killed before it. */
   #isInUse({ epoch, isStandby }: PendingRevocation): boolean {
-    const { commands, stateMachine } = this.#options
+    const { localLogout, stateMachine } = this.#options
     if (isStandby === true) return false
-    return stateMachine.state.pair?.epoch === epoch && !commands.isLoggedOut()
+    return stateMachine.state.pair?.epoch === epoch && localLogout.verdict() !== "end"
   }
 
   /**
@@ -255,10 +255,10 @@ export class PendingRevocations {
    * same user with the same client. An imported login may even be the same one.
    */
   #endable(): readonly PendingRevocation[] {
-    const { commands, stateMachine } = this.#options
+    const { localLogout, stateMachine } = this.#options
     const { pair, provider } = stateMachine.state
     if (provider === null) return []
-    const isAlone = pair === null || commands.isLoggedOut()
+    const isAlone = pair === null || localLogout.verdict() === "end"
     if (!isAlone && !(this.#endsOneLogin() && stateMachine.token?.isOwn === true)) return []
     return this.#logins.filter((login) => !this.#isTooOld(login) && !this.#isInUse(login))
   }
@@ -313,7 +313,6 @@ export class PendingRevocations {
     const stored = logins.map((login) => ({ ...login, secret: toReleasedSecret(login.secret) }))
     const seal = (): Uint8Array =>
       crypto.sealTo(identity.encryptionKey, Buffer.from(JSON.stringify(stored), "utf8"), CONTEXT)
-    // If the disk is full, this is remembered until the process exits.
-    tryOrNull(() => storage.writeBlob("unended", logins.length === 0 ? new Uint8Array() : seal()))
+    storage.writeBlobEventually("unended", logins.length === 0 ? new Uint8Array() : seal())
   }
 }

@@ -178,7 +178,7 @@ export class StatusReport {
     const leaderSeenMs = raft.leaderSeenAt
     const learner = raft.config.learners.includes(self)
     const role = raft.role === "pre-candidate" ? "candidate" : raft.role
-    const { loggedOutEpoch } = login.loginRunner.commands
+    const { endedEpoch } = login.localLogout
     const isHardened = levelOf(state) >= 2
     return {
       ...loginStatus(view, since, token, login.loginRunner.commands.provider(), this.#nextMs(view)),
@@ -192,7 +192,7 @@ export class StatusReport {
         restoredFrom: oldDisk.isWaiting ? undefined : (oldDisk.restoredFromMs ?? undefined),
         copied: oldDisk.isCopied || undefined,
         unendedSince: login.pendingRevocations.sinceMs ?? undefined,
-        loggedOutEpoch: loggedOutEpoch >= Math.max(state.epoch, 1) ? loggedOutEpoch : undefined,
+        loggedOutEpoch: endedEpoch >= Math.max(state.epoch, 1) ? endedEpoch : undefined,
         callers: unlessEmpty(trust.unknownPeers.callers),
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
@@ -293,10 +293,10 @@ export class StatusReport {
 
   /** The state of the log, but with the known members and the pair that callers get here. */
   #stateInUse(): ClusterState {
-    const { commands, planner } = this.#options.login.loginRunner
+    const { localLogout, loginRunner } = this.#options.login
     const { state } = this.#options.stateMachine
-    const isLoggedOut = commands.isLoggedOut() || commands.isWithheld()
-    const pair = isLoggedOut ? null : (planner.uncommittedPair ?? state.pair)
+    const isLoggedOut = localLogout.verdict() !== "serve"
+    const pair = isLoggedOut ? null : (loginRunner.planner.uncommittedPair ?? state.pair)
     const members = this.#knownMembers()
     return pair === state.pair && members === state.members ? state : { ...state, members, pair }
   }

@@ -5,7 +5,6 @@ import { describe, expect, test, vi } from "vitest"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { LogoutNotice, Transport } from "../../src/core/ports/transport.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
-import { losing } from "../helpers/lossy-release.ts"
 import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
 import { CLUSTER } from "../../cluster/simulate/world/world.ts"
 import { releasedMembers } from "../released/released-member.ts"
@@ -381,19 +380,6 @@ test("a notice ends no later login, whichever epoch it names", async () => {
   expect(cluster.heads()).toEqual(["3.1", "3.1"])
 })
 
-test("the mark of a committed logout ends with the next snapshot", async () => {
-  const lossy = losing((_, message) => message.type === "logout")
-  const cluster = await Cluster.loggedIn({ members: 3, programs: [lossy] })
-  await cluster.runFor(60_000)
-
-  await cluster.finish(cluster.at(0).logout())
-  await cluster.runFor(60_000)
-
-  // After a recovery from an older log, it would end a new login with the same epoch.
-  const mark = cluster.member(1).disk.durable().blobs.get("logout")
-  expect(Buffer.from(mark ?? []).toString()).toBe("0")
-})
-
 describe("a recovery from an older log uses epochs again", () => {
   /** Only m1 runs afterwards, with the log of epoch 1. */
   async function recoverAfter(steps: (cluster: Cluster) => Promise<void>): Promise<Cluster> {
@@ -420,6 +406,30 @@ describe("a recovery from an older log uses epochs again", () => {
 
     await cluster.login(1)
     await cluster.runFor(5_000)
+
+    expect(cluster.heads()).toEqual(["3.1", "3.1"])
+  })
+
+  test("and an earlier logout doesn't end a login that was made before the device returns", async () => {
+    const cluster = await recoverAfter(async (before) => {
+      for (const _ of [1, 2]) await before.finish(before.at(0).logout())
+    })
+    await cluster.login(1)
+
+    cluster.member(0).start()
+    await cluster.runFor(60_000)
+
+    expect(cluster.heads()).toEqual(["2.1", "2.1"])
+  })
+
+  test("and a device brings back the login that followed its logout", async () => {
+    const cluster = await recoverAfter(async (before) => {
+      await before.finish(before.at(0).logout())
+      await before.login(0)
+    })
+
+    cluster.member(0).start()
+    await cluster.runFor(60_000)
 
     expect(cluster.heads()).toEqual(["3.1", "3.1"])
   })
@@ -473,7 +483,7 @@ describe("a recovery from an older log uses epochs again", () => {
   test.each([
     { isReplaced: false, epoch: 3 },
     { isReplaced: true, epoch: 2 },
-  ])("and a device withholds the login $epoch, but no new one", async ({ epoch, isReplaced }) => {
+  ])("and a device withholds no new login, beginning at $epoch", async ({ epoch, isReplaced }) => {
     const cluster = await recoverAfter(async (before) => {
       before.world.network.partition([])
       for (const _ of [2, 3]) await before.login(0)
@@ -488,7 +498,7 @@ describe("a recovery from an older log uses epochs again", () => {
     cluster.member(2).crash()
     cluster.member(2).start()
     await cluster.runFor(20_000)
-    expect(cluster.heads()).toEqual([`${epoch}.1`, "-"])
+    expect(cluster.heads()).toEqual([`${epoch}.1`, isReplaced ? "2.1" : "-"])
 
     await cluster.login(1)
     await cluster.runFor(5_000)

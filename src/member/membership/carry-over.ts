@@ -2,7 +2,8 @@
  * Carries the newest token pair of this member over to a cluster that lost its quorum and was
  * recovered without it. The old state stays on the disk from the moment the old log is given up
  * until the new log has taken the pair, or rejected it. Which of two histories counts is decided by
- * core/refresh/state/apply.ts.
+ * core/refresh/state/apply.ts. If the old state ends with a logout, the logout record takes that
+ * over (state/saved-logout.ts).
  */
 
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
@@ -30,7 +31,7 @@ import { StateMachine } from "../state/state-machine.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 
 export interface CarryOverOptions {
-  /** Called when the new log has decided. After a crash or an error it is called again. */
+  /** Called when the new log has decided. */
   readonly carriedOver: () => void
   readonly crypto: Crypto
   readonly founders: MembersFile
@@ -116,11 +117,9 @@ export class CarryOver {
     try {
       const entry = this.#entryOf(oldCluster)
       if (entry !== null) await proposals.submit(entry)
-      this.#options.carriedOver()
-      // Another member may still bring back the login that the old log has ended.
-      if (entry === null && this.#lacksLogout(oldCluster)) return
       this.#options.storage.writeBlob("estate", NOTHING)
       this.#oldCluster = null
+      this.#options.carriedOver()
     } catch {
       // There is no quorum, or the store failed. The state is kept and offered again.
     } finally {
@@ -128,27 +127,13 @@ export class CarryOver {
     }
   }
 
-  /**
-   * True if the old log ends with a logout that the new one lacks, and nobody has logged in or out
-   * since the recovery.
-   */
-  #lacksLogout({ state: old }: StateMachine): boolean {
-    const { self, stateMachine } = this.#options
-    const { epoch, resumedFrom } = stateMachine.state
-    if (!isFullMember(stateMachine.state, self)) return false
-    return old.pair === null && old.epoch > epoch && (resumedFrom?.epoch ?? epoch) === epoch
-  }
-
   /** Returns null if the new log lacks nothing, or if this member can't open the pair. */
   #entryOf(oldCluster: StateMachine): LogEntry | null {
     const { stateMachine, self, server } = this.#options
     if (!isFullMember(stateMachine.state, self)) return null
-    const { epoch, pair: currentPair } = stateMachine.state
+    const { pair: currentPair } = stateMachine.state
     const { pair, lock } = oldCluster.state
-    if (pair === null)
-      return this.#lacksLogout(oldCluster) && currentPair !== null
-        ? { type: "logout", epoch }
-        : null
+    if (pair === null) return null
     const holder = lock === null ? null : this.#currentIdOf(lock.holder)
     const mayBeSpent = holder !== null && pair.lineage === currentPair?.lineage
     if (oldCluster.token === null || !(mayBeSpent || isOlder(versionOf(stateMachine.state), pair)))

@@ -3,6 +3,7 @@
  * process or of an older release, and without a quorum it doesn't apply the newest log entries.
  */
 
+import { lastEpochOf, loginVerdict } from "../../core/refresh/logout-record.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -12,9 +13,9 @@ import { loginHistory } from "../../core/standby/login-history.ts"
 import { foundingMembers, type MembersFile } from "../../io/wire/members.ts"
 import { readMark } from "../../member/membership/mark.ts"
 import { toReleasedSecret } from "../../member/state/refresh-secret.ts"
+import { readLogoutRecord } from "../../member/state/saved-logout.ts"
 import { StateMachine } from "../../member/state/state-machine.ts"
 import { ServerClock } from "../../member/time/server-clock.ts"
-import { blobText } from "../profile/blob-text.ts"
 import { audiencesOf } from "./matching.ts"
 import type { SavedLogin } from "./types.ts"
 
@@ -55,7 +56,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     await identity.hybridKey()
     machine = replay()
   }
-  const { dead, epoch, pair, provider } = machine.state
+  const { dead, epoch, incarnation = 0, pair, provider } = machine.state
   if (epoch === 0 || provider === null || !isFullMember(machine.state, self)) return null
   if (hasLeft(storage, epoch)) return null
   const common = {
@@ -63,7 +64,8 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     provider: { settings: provider.settings, clientSecret: machine.clientSecret() },
   }
   // The log may not show a logout yet.
-  const loggedOutEpoch = Number(blobText(storage, "logout"))
+  const { record } = readLogoutRecord(storage, { self, incarnation })
+  const loggedOutEpoch = lastEpochOf(record.ends, machine.state)
   const loggedOut = { ...LOGGED_OUT, epoch: Math.max(epoch, loggedOutEpoch + 1) }
   if (pair === null) return { ...NO_ACCESS, ...common, ...loggedOut }
   const { accessToken = "", request, target, targets } = machine.accessBox(pair) ?? {}
@@ -80,8 +82,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     isRejected: dead !== null,
     history: loginHistory(machine.state),
   }
-  const withheldEpoch = Number(blobText(storage, "withheld"))
-  return Math.max(loggedOutEpoch, withheldEpoch) >= epoch ? { ...login, ...loggedOut } : login
+  return loginVerdict(record, machine.state) === "serve" ? login : { ...login, ...loggedOut }
 }
 
 /** True if the member was removed or lost its log. The log doesn't show these. */

@@ -144,7 +144,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       // It has no profile: no disk is restored, and a logout is only written to the record.
       carryOver: { isPending: false },
       oldDisk: { holds: () => false },
-      storage: { readBlob: () => null, writeBlob: () => {} },
+      localLogout: { verdict: () => "serve", isPending: false },
       // It has no standby login and no adopted programs.
       hasStandby: () => false,
       notes: undefined,
