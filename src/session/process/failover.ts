@@ -9,6 +9,7 @@ import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import { QuorateError, sessionClosed } from "../../core/base/errors.ts"
 import { isSameTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
+import { recoveryCount } from "../../core/refresh/state/member-id.ts"
 import { isOlder, type Demand } from "../../core/refresh/types.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../io/wire/status-fields.ts"
 import { sameToken, statusNow } from "../../member/remote/ipc-client.ts"
@@ -21,6 +22,7 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
+import type { PersistedToken } from "../profile/cached-token.ts"
 
 /** How long a command waits for a primary process, in ms. */
 const WAIT_FOR_PRIMARY_MS = 30_000
@@ -52,6 +54,8 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   #token: CurrentToken | null = null
   #announced: CurrentToken | null = null
   #status: ClusterStatus
+  /** How often the cluster had been recovered when it had that token and status. */
+  #recoveries = 0
   #lastReported: Pick<ClusterStatus, "stage" | "since"> | null = null
   /**
    * The stage under the last primary process, and when it began. The new primary only knows how
@@ -110,6 +114,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     const [token, status] = [this.token(), this.status()]
     this.#token = token
     this.#status = status
+    this.#recoveries = Math.max(this.#recoveries, recoveryCount(status.members))
     this.#provider = coordinator.provider()
     this.#trouble = "host_lost"
     this.#unsubscribe()
@@ -128,9 +133,10 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   /** Uses the token that an earlier primary process saved on the disk, until there is a primary. */
-  useSavedToken(token: CurrentToken | null): void {
+  useSavedToken(token: PersistedToken | null): void {
     if (token === null || this.#current !== null) return
-    const { epoch, expiresAtMs, generation } = token
+    const { epoch, expiresAtMs, generation, recoveries = 0 } = token
+    this.#recoveries = recoveries
     this.#token = token
     this.#status = { ...this.#status, stage: "ready", epoch, expiresAt: expiresAtMs, generation }
   }
@@ -228,7 +234,8 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
 
   #isBehind(current: Coordinator, status?: ClusterStatus): boolean {
     if (!this.#mayBeBehind) return false
-    this.#mayBeBehind = isOlder(status ?? current.status(), this.#status)
+    const now = status ?? current.status()
+    this.#mayBeBehind = recoveryCount(now.members) <= this.#recoveries && isOlder(now, this.#status)
     return this.#mayBeBehind
   }
 

@@ -6,6 +6,7 @@
 import { statSync } from "node:fs"
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
+import { recoveryCount } from "../../core/refresh/state/member-id.ts"
 import type { TokenRequirement } from "../../core/refresh/token-request.ts"
 import { isOlder } from "../../core/refresh/types.ts"
 import { systemClock } from "../../io/machine/clock.ts"
@@ -194,15 +195,17 @@ export function updateTokenCache(
   storage: CacheStorage,
   atRest: AtRestCipher,
 ): void {
-  const { cause, epoch, generation } = coordinator.status()
+  const { cause, epoch, generation, members } = coordinator.status()
   if (cause === "store_failed" || cause === "store_full") return
   const token = coordinator.token()
   const bytes = storage.readBlob("view")
   if (token === null && bytes === null) return
   const written = decryptCachedToken(bytes, atRest)
   if (isSameStoredToken(written, token) && isOfThisBoot(written, systemClock)) return
-  if (written !== null && isOlder({ epoch, generation }, written)) return
-  storage.writeBlob("view", encryptCachedToken(token, atRest))
+  const recoveries = recoveryCount(members)
+  const isComparable = written !== null && recoveries <= (written.recoveries ?? 0)
+  if (isComparable && isOlder({ epoch, generation }, written)) return
+  storage.writeBlob("view", encryptCachedToken(token && { ...token, recoveries }, atRest))
 }
 
 /**
@@ -228,10 +231,12 @@ export interface PersistedToken extends CurrentToken {
    * doesn't identify its runs. Absent in old profiles.
    */
   readonly boot?: string | undefined
+  /** See `recoveryCount`. Absent up to 0.8.0. */
+  readonly recoveries?: number | undefined
 }
 
 /** Returns the content of the blob `view`. */
-export function encryptCachedToken(token: CurrentToken | null, sealed: AtRestCipher): Uint8Array {
+export function encryptCachedToken(token: PersistedToken | null, sealed: AtRestCipher): Uint8Array {
   const boot = systemClock.bootId() ?? undefined
   const kept: PersistedToken | null = token && { ...token, boot }
   return sealed.seal(Buffer.from(JSON.stringify(kept), "utf8"), CONTEXT)

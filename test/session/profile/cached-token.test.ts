@@ -31,15 +31,20 @@ function token(epoch: number, generation: number): CurrentToken {
  * the given login and generation. Undefined if nothing was written, and null after a logout.
  */
 function cachedAfter(
-  ...heads: readonly (readonly [epoch: number, generation: number, out?: "out"])[]
+  ...heads: readonly (readonly [
+    epoch: number,
+    generation: number,
+    out?: "out" | undefined,
+    member?: string,
+  ])[]
 ) {
   let written: Uint8Array | null = null
   const storage: CacheStorage = {
     readBlob: () => written,
     writeBlob: (_, bytes) => void (written = bytes),
   }
-  for (const [epoch, generation, out] of heads) {
-    const status = { epoch, generation, cause: null } as ClusterStatus
+  for (const [epoch, generation, out, id = "key.7"] of heads) {
+    const status = { epoch, generation, cause: null, members: [{ id }] } as unknown as ClusterStatus
     const current = out === "out" ? null : token(epoch, generation)
     updateTokenCache({ status: () => status, token: () => current }, storage, sealed)
   }
@@ -58,6 +63,14 @@ test("a primary process with an older log does not replace the cached token", ()
   expect(cachedAfter([2, 1], [1, 9])).toBe("2.1")
   expect(cachedAfter([2, 1], [1, 9, "out"])).toBe("2.1")
   expect(cachedAfter([1, 2], [1, 1], [1, 3])).toBe("1.3")
+})
+
+test("the token of a recovered cluster replaces the cached one, whatever its version", () => {
+  const recovered = (epoch: number, generation: number) =>
+    [epoch, generation, undefined, "key.1000000000042"] as const
+
+  expect(cachedAfter([3, 1], recovered(2, 5))).toBe("2.5")
+  expect(cachedAfter([3, 1], recovered(2, 5), recovered(2, 4))).toBe("2.5")
 })
 
 test("a logout deletes the cached token, even one without a quorum", () => {

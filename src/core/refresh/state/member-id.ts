@@ -9,6 +9,23 @@ export function publicKeyFromMemberId(id: MemberId): string {
 }
 
 /**
+ * The lower twelve digits of a recovery's number are random. If two members recover at the same
+ * time, the numbers differ. So neither member takes the other's cluster for its own, and the higher
+ * number wins.
+ */
+export const RANDOM_SPAN = 1_000_000_000_000
+
+/**
+ * Returns how often the cluster of these members was recovered. An ID ends with a log index, and a
+ * recovered log begins at the recovery's number. Token versions from before a recovery can't be
+ * compared with later ones.
+ */
+export function recoveryCount(members: readonly { readonly id: MemberId }[]): number {
+  const indexes = members.map(({ id }) => Number(id.slice(id.lastIndexOf(".") + 1)) || 0)
+  return Math.floor(Math.max(0, ...indexes) / RANDOM_SPAN)
+}
+
+/**
  * The key of every storage witness. It is the SHA-256 hash of "quorate storage witness", so no peer
  * can prove it on the network, and nothing can be signed with it.
  */

@@ -11,16 +11,9 @@
 import { randomIntBelow, type Random } from "../../base/random.ts"
 import { meaningOf, proposalName } from "../proposal-name.ts"
 import type { ClusterState, EntryOf, MemberId } from "../types.ts"
-import { publicKeyFromMemberId } from "./member-id.ts"
+import { publicKeyFromMemberId, RANDOM_SPAN } from "./member-id.ts"
 import { inDoubtWithUnknownHistory } from "./members.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
-
-/**
- * The lower twelve digits of a recovery's number are random. If two members recover at the same
- * time, the numbers differ. So neither member takes the other's cluster for its own, and the higher
- * number wins.
- */
-const RANDOM_SPAN = 1_000_000_000_000
 
 /**
  * Returns the number of the next recovery, which has at most 15 digits. If two recovered clusters
