@@ -16,7 +16,6 @@ import { findMemberById } from "../core/refresh/state/members.ts"
 import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
 import type { StoredLogoutRecord } from "../io/wire/logout-record.ts"
 import { type LogoutView, submitLogout } from "./login.ts"
-import { newestIncarnation } from "./membership/admit.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import { readLogoutRecord, writeLogoutRecord } from "./state/saved-logout.ts"
 import type { StateMachine } from "./state/state-machine.ts"
@@ -24,7 +23,7 @@ import type { MemberStore } from "./store.ts"
 
 export interface LocalLogoutOptions {
   readonly carryOver: { readonly isPending: boolean }
-  /** See `MemberOptions`. */
+  /** That of the log, even if this member has none of its entries yet. */
   readonly incarnation: number
   readonly proposals: Proposals
   readonly self: MemberId
@@ -43,8 +42,7 @@ export class LocalLogout implements LogoutView {
   /** @throws QuorateError kind `store`. */
   constructor(options: LocalLogoutOptions) {
     this.#options = options
-    const member = { self: options.self, incarnation: newestIncarnation(options) }
-    const { record, stored } = readLogoutRecord(options.storage, member)
+    const { record, stored } = readLogoutRecord(options.storage, options)
     this.#record = record
     this.#stored = stored
   }
