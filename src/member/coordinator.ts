@@ -38,7 +38,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     }
     // A demand for another API's token doesn't cast doubt on the first token.
     if (wanted.target === undefined) snapshots.previousTokens.tokenDoubted()
-    loginRunner.targets.demand(wanted)
+    loginRunner.demand(wanted)
   }
   const commands = commandsOf(member, options, demand)
   const isRefreshingAtStorage = (): boolean => {

@@ -212,11 +212,12 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       rank,
       stateMachine,
     })
-    this.#statusChanges = new StatusChanges(
+    this.#statusChanges = new StatusChanges({
+      changed: () => this.emit({ type: "status", status: owner.status() }),
       clock,
-      () => owner.stageInput(),
-      () => this.emit({ type: "status", status: owner.status() }),
-    )
+      readInput: () => owner.stageInput(),
+      token: () => this.token(),
+    })
     this.#wakeUpAt = this.#wakeUpTimer(clock)
     this.#laterWakeUpAt = this.#wakeUpTimer(patientClock)
     this.#pair = stateMachine.state.pair
@@ -388,7 +389,15 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     return this.#callersToken.token()
   }
 
+  /** A caller needs a newer token. */
+  demand(demand: Demand): void {
+    this.#statusChanges.demanded(demand)
+    this.targets.demand(demand)
+    this.updateStage()
+  }
+
   used(target?: TokenTarget): void {
+    if (this.#statusChanges.used()) this.updateStage()
     this.decide({ type: "used" })
     if (target !== undefined) this.#renewals.used(target)
   }

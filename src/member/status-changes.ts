@@ -10,14 +10,16 @@ import {
   type DerivedStage,
   type StageView,
 } from "../core/status/status.ts"
-import type { LockNumber } from "../core/refresh/types.ts"
+import { type CallerWait, WaitingCallers } from "../core/status/waiting-callers.ts"
+import type { CurrentToken } from "../core/ports/coordinator.ts"
+import type { Demand, LockNumber } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"
 
 /**
- * All inputs of a stage except the time at which the refresh lock was taken, which is remembered
- * here.
+ * All inputs of a stage except since when the refresh lock is held and callers wait, which is
+ * remembered here.
  */
-export interface StageInput extends Omit<StageView, "lockSinceMs"> {
+export interface StageInput extends Omit<StageView, "callerWait" | "lockSinceMs"> {
   /** See `ReplicatedLog.failoverLeftMs`. @defaultValue 0 */
   readonly failoverLeftMs?: number | undefined
 }
@@ -37,10 +39,21 @@ function stageDespiteFailover(view: StageView, failoverLeftMs = 0): DerivedStage
   return { ...afterElection, untilMs }
 }
 
+export interface StatusChangesOptions {
+  readonly clock: Clock
+  readonly readInput: () => StageInput
+  /** Returns the token that callers get. */
+  readonly token: () => CurrentToken | null
+  /** Called by {@link StatusChanges.reportChanges} when the stage differs from the last call. */
+  readonly changed: () => void
+}
+
 export class StatusChanges {
   readonly #clock: Clock
   readonly #readInput: () => StageInput
+  readonly #token: () => CurrentToken | null
   readonly #changed: () => void
+  readonly #callers = new WaitingCallers()
   #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
   /** `sinceMs` is on the monotonic clock. */
   #lock: { readonly number: LockNumber; readonly sinceMs: number } | null = null
@@ -52,14 +65,30 @@ export class StatusChanges {
   #badNewsSinceMs: number | null = null
   #cancel: () => void = () => {}
 
-  /**
-   * @param changed called by {@link StatusChanges.reportChanges} when stage or cause differ from
-   *   the last call.
-   */
-  constructor(clock: Clock, update: () => StageInput, changed: () => void) {
+  constructor({ changed, clock, readInput, token }: StatusChangesOptions) {
     this.#clock = clock
-    this.#readInput = update
+    this.#readInput = readInput
+    this.#token = token
     this.#changed = changed
+  }
+
+  /** A caller needs a newer token. */
+  demanded(demand: Demand): void {
+    this.#callers.demanded(demand, this.#token(), this.#clock.nowMs())
+  }
+
+  /** A caller has taken the token. Returns true if that may change the stage. */
+  used(): boolean {
+    this.#callers.used(this.#clock.nowMs())
+    return !this.#callers.isEmpty
+  }
+
+  #callerWait(wallMs: number): CallerWait | undefined {
+    if (this.#callers.isEmpty) return undefined
+    const nowMs = this.#clock.nowMs()
+    const wait = this.#callers.current(this.#token(), nowMs)
+    if (wait === null) return undefined
+    return { sinceMs: wallMs - (nowMs - wait.sinceMs), untilMs: wallMs + (wait.untilMs - nowMs) }
   }
 
   /**
@@ -78,7 +107,7 @@ export class StatusChanges {
     const { wallMs } = watched
     const openMs = this.#lock === null ? 0 : this.#clock.nowMs() - this.#lock.sinceMs
     const derived = stageDespiteFailover(
-      { ...watched, lockSinceMs: wallMs - openMs },
+      { ...watched, callerWait: this.#callerWait(wallMs), lockSinceMs: wallMs - openMs },
       watched.failoverLeftMs,
     )
     const lastStage = this.#lastStage
@@ -94,7 +123,10 @@ export class StatusChanges {
   reportChanges(): void {
     const now = this.current()
     const nowMs = this.#clock.nowMs()
-    const isNews = this.#announced?.stage !== now.stage || this.#announced.cause !== now.cause
+    const isNews =
+      this.#announced?.stage !== now.stage ||
+      this.#announced.cause !== now.cause ||
+      this.#announced.takeoverAdvised !== now.takeoverAdvised
     // A new subscriber gets the present stage at once.
     if (!isNews || !isBadNews(now) || this.#announced === null) this.#badNewsSinceMs = null
     else this.#badNewsSinceMs ??= nowMs

@@ -9,12 +9,17 @@ import type { Clock } from "../core/ports/clock.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
 import { withCorrectedIssueDate } from "../core/refresh/issue-date.ts"
 import type { RefreshPolicy } from "../core/refresh/planner/refresh-policy.ts"
-import { type LastResort, nextResendMs } from "../core/refresh/planner/resend-rules.ts"
+import {
+  type LastResort,
+  nextResendMs,
+  takeoverFromMs,
+} from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import {
   findMemberById,
+  isFullMember,
   lacksRefreshToken,
   possibleTokenSenders,
 } from "../core/refresh/state/members.ts"
@@ -82,7 +87,7 @@ export interface LoginView {
  */
 export function loginStatus(
   { at, planner, server, stateMachine }: LoginView,
-  { cause, isEnding = false, sinceMs, stage }: StageSince,
+  { cause, isEnding = false, sinceMs, stage, takeoverAdvised }: StageSince,
   token: CurrentToken | null,
   settings: ProviderSettings | null,
   nextMs: number | null,
@@ -99,7 +104,7 @@ export function loginStatus(
   const isOver = stage === "relogin" || nextMs === null
   return {
     ...loginFactsForStatus(token),
-    ...omitUndefined({ server: address }),
+    ...omitUndefined({ server: address, takeoverAdvised }),
     stage,
     cause,
     since: sinceMs,
@@ -145,17 +150,27 @@ export function loginStage(
   lastResort: LastResort,
 ): Pick<
   StageInput,
-  "heldUntilMs" | "lacksAccessToken" | "mayResend" | "needsRefresh" | "trouble" | "wallMs"
+  | "heldUntilMs"
+  | "lacksAccessToken"
+  | "mayResend"
+  | "needsRefresh"
+  | "takeoverFromMs"
+  | "trouble"
+  | "wallMs"
 > {
   const { at, planner, stateMachine } = view
   const heldMs = planner.heldUntil(at)
+  const resendAtMs = inDoubtResendAtMs(view, isThere, lastResort)
+  const resendMs = resendAtMs === null ? null : at.wall + resendAtMs - at.now
+  const { lock } = planner.stateWithOwnDates(at)
   return {
     trouble: planner.trouble,
     wallMs: at.wall,
     needsRefresh: planner.needsRefresh,
     lacksAccessToken: lacksAccessToken(stateMachine.token),
     heldUntilMs: heldMs === null ? null : at.wall + heldMs - at.now,
-    mayResend: inDoubtResendAtMs(view, isThere, lastResort) !== null,
+    mayResend: resendMs !== null,
+    takeoverFromMs: (lock && takeoverFromMs(lock, resendMs, at.wall)) ?? undefined,
   }
 }
 
@@ -236,6 +251,7 @@ export class StatusReport {
     const view = this.#view()
     return {
       ...loginStage(view, this.#isThere, lastResort),
+      ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: replicatedLog.hasQuorum,
       failoverLeftMs: replicatedLog.failoverLeftMs,

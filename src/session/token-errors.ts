@@ -118,9 +118,10 @@ export function timedOut(status: ClusterStatus): QuorateError {
   // If the login is about to stop, no later attempt brings a token either.
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
   const mayTakeOver = advice.steps.some(({ type }) => type === "take-over-unused")
+  const advised = status.takeoverAdvised === true ? "To do that, call `takeOver()`." : null
   const takeover = mayTakeOver ? TAKEOVER_HINT : null
   const standby = advisesStandbyLogin(advice).now ? STANDBY_HINT : null
-  const hint = [detail && `${detail}.`, action, standby ?? login, takeover, next]
+  const hint = [detail && `${detail}.`, action, advised, standby ?? login, takeover, next]
     .filter((text) => text !== null)
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {

@@ -6,7 +6,7 @@
 import type { QuorateError } from "../core/base/errors.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import { CATCH_UP_MS } from "../core/refresh/token-request.ts"
-import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
+import { type Demand, isOlder, type TokenVersion } from "../core/refresh/types.ts"
 import {
   type ClusterStatus,
   type CoordinatorEvent,
@@ -15,6 +15,7 @@ import {
   targetRejectionReason,
   tokenFor,
 } from "../core/ports/coordinator.ts"
+import { REMINDER_MS } from "../core/status/waiting-callers.ts"
 import { raceWithAbort } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
 import { targetRefused, targetUnknown } from "./token-errors.ts"
@@ -31,8 +32,6 @@ import type { GetTokenOptions } from "./types.ts"
 const SEEN_TOKENS_MAX = 16
 /** No event reports that a process has caught up, so a waiting call checks at this interval. */
 const CATCH_UP_POLL_MS = 25
-/** How often a waiting call repeats its demand, in ms. A storage witness remembers one for 30 s. */
-const REMINDER_MS = 25_000
 
 export type FeedParts = Pick<
   SessionDependencies,
@@ -43,6 +42,10 @@ export type FeedParts = Pick<
 export interface TokenCall extends GetTokenOptions {
   readonly target: TokenTarget | null
   readonly timeoutMs: number
+}
+
+interface DemandOptions extends Partial<Pick<Demand, "force" | "isReminder">> {
+  readonly target: TokenTarget | null
 }
 
 export class TokenFeed {
@@ -107,12 +110,12 @@ export class TokenFeed {
   }
 
   /** Asks the coordinator for a token that is newer than `seen`, without waiting for it. */
-  demand(seen: TokenVersion | null, force: boolean, target: TokenTarget | null): void {
+  demand(seen: TokenVersion | null, { force = false, target, ...rest }: DemandOptions): void {
     const { coordinator } = this.#parts
     const epoch = seen?.epoch ?? coordinator.token()?.epoch
     if (epoch === undefined) return
     const generation = seen?.generation ?? 0
-    coordinator.demand({ epoch, generation, force, target: target ?? undefined })
+    coordinator.demand({ epoch, generation, force, target: target ?? undefined, ...rest })
   }
 
   /** Demands a token that is newer than `seen`, and waits for it. */
@@ -129,10 +132,10 @@ export class TokenFeed {
     const own = { best, clock, force, canRecoverFrom, refreshesWithoutQuorum, seen, status, target }
     const wait = new TokenWait({ ...own, failFast, signal, timeoutMs })
     this.#waits.add(wait)
-    const stopReminding = this.#remindWitness(() => this.demand(seen, false, target))
+    const stopReminding = this.#remind(() => this.demand(seen, { target, isReminder: true }))
     try {
       if (failFast === true) coordinator.hurry?.()
-      this.demand(seen, force, target)
+      this.demand(seen, { target, force })
       return await wait.token
     } catch (error) {
       coordinator.gaveUp?.()
@@ -143,13 +146,13 @@ export class TokenFeed {
     }
   }
 
-  /** A storage witness retries promptly only while it knows that a caller still waits. */
-  #remindWitness(demand: () => void): () => void {
-    const { clock, coordinator } = this.#parts
+  /** The status and a storage witness's retries depend on whether a caller still waits. */
+  #remind(demand: () => void): () => void {
+    const { clock } = this.#parts
     const later = (): (() => void) =>
       clock.timer(clock.nowMs() + REMINDER_MS, () => {
         cancel = later()
-        if (coordinator.status().storageWitness !== undefined) demand()
+        demand()
       })
     let cancel = later()
     return () => cancel()

@@ -176,7 +176,7 @@ export class TokenSession {
     }
     this.#feed.checkTarget(target)
     this.#throwIfRefreshCannotHelp()
-    this.#feed.demand(token, false, target)
+    this.#feed.demand(token, { target })
     throw new PendingRefreshError()
   }
 
@@ -255,7 +255,8 @@ export class TokenSession {
     if (!needsLoginFirst(status)) return
     // A stuck login may recover when a caller needs its token. After a rejection that wasn't clear,
     // it may recover when a caller forces a refresh.
-    if (status.cause === "stuck" || force) this.#feed.demand(this.#feed.current(null), force, null)
+    if (status.cause === "stuck" || force)
+      this.#feed.demand(this.#feed.current(null), { target: null, force })
     throw loginRequired(status)
   }
 }

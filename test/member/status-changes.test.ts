@@ -36,14 +36,15 @@ function setting(leftMs: number, of: ClusterState): Setting {
     mayResend: false,
     reachable: () => true,
   }
-  const watch = new StatusChanges(
+  const watch = new StatusChanges({
     clock,
-    () => ({ ...watched, wallMs: clock.wallMs() }),
-    () => {
+    readInput: () => ({ ...watched, wallMs: clock.wallMs() }),
+    token: () => null,
+    changed: () => {
       const { stage, cause } = watch.current()
       told.push(`${scheduler.nowMs} ${stage} ${cause ?? "-"}`)
     },
-  )
+  })
   return {
     scheduler,
     clock,

@@ -66,7 +66,7 @@ test("C1: strict: members that can only guess do not send the request again for 
   await cluster.runFor(180_000)
 
   expect(cluster.world.server.counts).toMatchObject(ONCE)
-  expect(cluster.stages()).toEqual(["ready in_doubt", "ready in_doubt", "ready in_doubt"])
+  expect(new Set(cluster.stages())).toEqual(new Set(["connecting in_doubt"]))
 })
 
 test("C1: strict with a last resort: the member sends its request once more if the login would be lost otherwise", async () => {
@@ -197,7 +197,7 @@ test.each(STEPS)(
  * both cases the refresh token was sent at most once.
  */
 async function settled(cluster: Cluster): Promise<"pair" | "doubt"> {
-  const isDoubt = (): boolean => cluster.stages().every((one) => one === "ready in_doubt")
+  const isDoubt = (): boolean => cluster.stages().every((one) => one.endsWith(" in_doubt"))
   await cluster.until("a pair, or a doubt", () => cluster.all("1.2") || isDoubt(), 60_000)
   await cluster.runFor(10_000)
   const { posts, revoked, sentTwice } = cluster.world.server.counts

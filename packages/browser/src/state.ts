@@ -44,7 +44,7 @@ export interface Token extends TokenVersion {
 }
 
 /** The part of the cluster's status that `describeStage` needs. */
-export interface Status extends StageStatus, TokenVersion {
+export interface Status extends Omit<StageStatus, "takeoverAdvised">, TokenVersion {
   /** Epoch ms. */
   readonly since: number
   /** When the token expires, in ms since 1970. Null if there is no token. */

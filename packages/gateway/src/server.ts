@@ -172,7 +172,9 @@ function healthOf(session: Session, isOfStore: boolean): Health & { readonly end
   return {
     get isLive() {
       const status = session.status()
-      return isOfStore || (status.stage !== "connecting" && !needsLoginFirst(status))
+      // A restart wouldn't help a client whose API has rejected a token that is still valid.
+      const hasToken = status.stage !== "connecting" || (status.expiresAt ?? 0) > Date.now()
+      return isOfStore || (hasToken && !needsLoginFirst(status))
     },
     get isReady() {
       return hasAnswered

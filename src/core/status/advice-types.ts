@@ -17,6 +17,8 @@ export interface StageStatus {
   /** See `ClusterStatus`. */
   readonly stopsAt?: number | undefined
   /** See `ClusterStatus`. */
+  readonly takeoverAdvised?: boolean | undefined
+  /** See `ClusterStatus`. */
   readonly copied?: boolean | undefined
   /** See `ClusterStatus`. */
   readonly standby?: string | undefined

@@ -201,6 +201,9 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
   const toLogIn = stepsToLogIn(status, reason)
   if (loginNeedsQuorum(status, reason))
     return stepsWithoutQuorum(status).toSpliced(1, 0, ...toLogIn)
+  // A resend is planned for when the lost request can't arrive any more. A takeover would race it.
+  const isTooEarly = status.nextAttemptAt != null && status.takeoverAdvised !== true
+  if (reason === "in_doubt" && isTooEarly) return toLogIn
   if (reason === "in_doubt" || reason === "holder_away") return [...toLogIn, { type: "take-over" }]
   if (toLogIn.length > 0) return toLogIn
   if (reason === "no_quorum") return stepsWithoutQuorum(status)

@@ -150,6 +150,7 @@ function detailOf(status: StageStatus, advice: Advice, texts: PageTexts): string
 
 /** A banner has room for one step. */
 function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string | null {
+  if (status.takeoverAdvised === true) return texts.takeover
   const { reason, steps } = advice
   const [first] = steps
   const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0

@@ -4,7 +4,8 @@
  * `texts.ts`.
  *
  * There are two rules. A member that may know less than its cluster never asks for a login. And a
- * user without a valid token learns within seconds that something is wrong, and what.
+ * user without a usable token learns within seconds that something is wrong, and what. A token that
+ * a caller waits to replace counts as expired.
  */
 
 import { meaningOfCause } from "../oauth/answers/http-status.ts"
@@ -12,8 +13,11 @@ import { kindOfCode } from "../oauth/servers/refusals.ts"
 import type { CauseCode } from "../oauth/types.ts"
 import type { CheckedCause, OwnCause } from "../refresh/causes.ts"
 import { causeForDisplay } from "../refresh/refusal-cause.ts"
+import { possibleTokenSenders } from "../refresh/state/members.ts"
 import { awaitsLogin } from "../refresh/state/recover.ts"
+import { isBadNews } from "./bad-news.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
+import type { CallerWait } from "./waiting-callers.ts"
 import {
   type ClusterState,
   expiresAtMs,
@@ -45,6 +49,8 @@ export interface StageView {
   readonly caughtUp: boolean
   /** True if a caller of this member needs a newer token pair. */
   readonly needsRefresh: boolean
+  /** Since when callers can't use the token, in ms since 1970. Absent if none has said so. */
+  readonly callerWait?: CallerWait | undefined
   /** True if this member stopped because its store failed. */
   readonly stopped: boolean
   /** True if this member stopped because the others use a newer quorate. @defaultValue false */
@@ -75,6 +81,11 @@ export interface StageView {
    */
   readonly mayResend: boolean
   /**
+   * From when the user may end an in-doubt refresh by a takeover, in ms since 1970. Absent if that
+   * would be no sooner than a planned resend, or would surely revoke the grant.
+   */
+  readonly takeoverFromMs?: number | undefined
+  /**
    * True if this member refreshes without a quorum, because a second use of the refresh token is
    * harmless.
    *
@@ -98,6 +109,8 @@ export interface DerivedStage {
    * works until the token expires.
    */
   readonly isEnding?: boolean | undefined
+  /** See `ClusterStatus.takeoverAdvised`. */
+  readonly takeoverAdvised?: boolean | undefined
 }
 
 /** How many attempts are made before the user is told: the first one, and two after a failure. */
@@ -107,6 +120,8 @@ const SILENT_ATTEMPTS = 3
  * refresh lock of a silent holder if the replay policy allows it.
  */
 const SILENT_MS = 15_000
+/** The longest silent wait of a caller (ms). With the delay of bad news, it stays below 15 s. */
+const SILENT_WAIT_MS = 14_000
 /**
  * If the token has expired and it is still unclear after this time (ms) who has the next one, ask
  * the user for help.
@@ -135,7 +150,23 @@ export function loginExpiresSoon(
   return loginEndsAt - wallMs < SOON_MS
 }
 
-export function deriveStage(given: StageView): DerivedStage {
+export function deriveStage(view: StageView): DerivedStage {
+  const derived = stageOf(view)
+  const { callerWait, state, wallMs } = view
+  if (callerWait === undefined) return derived
+  const changingAt = (atMs: number): number | null => {
+    const untilMs = Math.min(derived.untilMs ?? Infinity, callerWait.untilMs, atMs)
+    return untilMs < Infinity ? untilMs : null
+  }
+  const silentMs = callerWait.sinceMs + SILENT_WAIT_MS
+  if (isBadNews(derived)) return { ...derived, untilMs: changingAt(Infinity) }
+  if (wallMs < silentMs) return { ...derived, untilMs: changingAt(silentMs) }
+  const isSending = state.lock !== null && view.reachable(state.lock.holder)
+  const cause = derived.cause ?? (isSending ? "slow_answer" : null)
+  return { stage: "connecting", cause, untilMs: changingAt(Infinity) }
+}
+
+function stageOf(given: StageView): DerivedStage {
   const lastFailure = causeForDisplay(given.state.lastFailure)
   const view = { ...given, state: { ...given.state, lastFailure } }
   const { state, wallMs } = view
@@ -145,7 +176,7 @@ export function deriveStage(given: StageView): DerivedStage {
   if (ended !== null) return ended
   if (pair === null)
     return stageNow("connecting", view.stopped ? stopCause(view) : startCause(view))
-  const endsMs = expiresAtMs(pair)
+  const endsMs = Math.min(expiresAtMs(pair), view.callerWait?.sinceMs ?? Infinity)
   if (view.restored === true) {
     if (wallMs >= endsMs) return stageNow("connecting", "restored")
     return { ...stageNow("ready", "restored", endsMs), isEnding: true }
@@ -241,8 +272,7 @@ function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   if (stopped) return stageNow("connecting", stopCause(view))
   if (state.refused !== null) return stageWhileWaiting(view, "spent_elsewhere", endsMs)
   if (awaitsLogin(state)) return stageNow("relogin", "login_awaited")
-  if (lock !== null && lock.doubt !== null)
-    return stageWhileWaiting(view, doubtCause(lock.doubt), endsMs)
+  if (lock !== null && lock.doubt !== null) return stageInDoubt(view, lock.doubt, endsMs)
   if (state.misconfigured !== null) return stageAfterRefusal(state.misconfigured.cause, state.pair)
   if (!quorum && view.gotImpossibleState === true) return stageNow("connecting", "false_state")
   if (!quorum && view.trouble !== null) return stageNow("connecting", view.trouble)
@@ -272,6 +302,16 @@ function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): DerivedSta
   return stageNow(isEnded ? "relogin" : "connecting", cause)
 }
 
+/** Only a member that is up to date, and reaches all that may have a newer pair, advises a takeover. */
+function stageInDoubt(view: StageView, doubt: InDoubtRefresh, endsMs: number): DerivedStage {
+  const derived = stageWhileWaiting(view, doubtCause(doubt), endsMs)
+  const { caughtUp, quorum, reachable, state, takeoverFromMs, wallMs } = view
+  const isInformed = quorum && caughtUp && possibleTokenSenders(state).every(reachable)
+  if (takeoverFromMs === undefined || !isInformed || derived.stage !== "connecting") return derived
+  if (wallMs >= takeoverFromMs) return { ...derived, takeoverAdvised: true }
+  return { ...derived, untilMs: Math.min(derived.untilMs ?? Infinity, takeoverFromMs) }
+}
+
 /**
  * Waits for a member that may have the newer pair. After a while the user is asked to open that
  * device.
@@ -282,7 +322,10 @@ function stageWhileWaiting<Code extends CauseCode>(
   sinceMs: number,
 ): DerivedStage {
   const cause: CauseCode = code
-  const stuckMs = sinceMs + STUCK_AFTER_MS
+  const { lock, pair } = view.state
+  // A 401 may be spurious. So it asks for a login only if the newer pair is certainly lost.
+  const isLost = lock?.doubt?.spent === true || pair === null
+  const stuckMs = (isLost ? sinceMs : Math.max(sinceMs, expiresAtMs(pair))) + STUCK_AFTER_MS
   if (!view.caughtUp || view.mayResend) return stageNow("connecting", cause)
   if (view.wallMs < stuckMs) return stageNow("connecting", cause, stuckMs)
   return stageNow("relogin", "stuck")

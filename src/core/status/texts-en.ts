@@ -188,6 +188,8 @@ export const EN = {
   },
   open: "Open {device}.",
   elsewhere: "Log in on {device}.",
+  takeover:
+    "You can take over the refresh now. If the server did process the lost request, that logs all your devices out, and you have to log in again.",
   standby: "Log in on this device, with the same account as on your other devices.",
   standbyWarning:
     "Some providers allow only one login per account. There this logs your other devices out, and you have to log in again.",

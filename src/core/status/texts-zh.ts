@@ -170,6 +170,7 @@ export const ZH_HANS: typeof EN = {
   },
   open: "请打开 {device}。",
   elsewhere: "请在 {device} 上登录。",
+  takeover: "可以立即接管刷新。如果服务器已处理丢失的请求，这会使所有设备退出登录，需要重新登录。",
   standby: "请在此设备上登录，并使用与其他设备相同的账号。",
   standbyWarning:
     "有些服务商只允许每个账号有一个登录。在那里，此操作会使其他设备退出登录，你需要重新登录。",

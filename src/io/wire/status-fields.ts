@@ -82,6 +82,7 @@ const STATUS: Table<ClusterStatus> = {
   account: maybe(text),
   server: maybe(text),
   inDoubtSince: timeOrNull,
+  takeoverAdvised: maybe(flag),
   suspects: ids,
   callers: maybe(ids),
   distrusted: maybe(ids),

@@ -1,19 +1,15 @@
 /** The demands for a token that are not met yet, and for how long callers have been waiting. */
 
 import { keyOfTarget } from "../../core/oauth/targets.ts"
-import { type Demand, isOlder } from "../../core/refresh/types.ts"
+import type { Demand } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import {
-  type CurrentToken,
-  isTargetOfLogin,
-  targetRejectionReason,
-  tokenFor,
-} from "../../core/ports/coordinator.ts"
+import type { CurrentToken } from "../../core/ports/coordinator.ts"
 import {
   ASK_USER_AFTER_MS,
   CONNECT_FIRST_MS,
   FALL_BACK_AFTER_MS,
 } from "../../core/standby/switch.ts"
+import { isDemandUnmet } from "../../core/status/waiting-callers.ts"
 
 /** If a clock jumps or a timer is late by more than this, the machine has slept, in ms. */
 const SLEEP_MS = 10_000
@@ -23,6 +19,8 @@ export class OpenDemands {
   readonly #due: () => void
   /** The latest demand for each target. */
   readonly #demands = new Map<string, Demand>()
+  /** The targets whose latest caller has forced the refresh. */
+  readonly #forced = new Set<string>()
   #since: { readonly nowMs: number; readonly uptimeMs: number } | null = null
   #hasFailed = false
   #cancelTimer: () => void = () => {}
@@ -53,7 +51,7 @@ export class OpenDemands {
 
   /** True if a caller can't use the current token. One that forces a refresh may be able to. */
   get rejectsToken(): boolean {
-    return this.all.some(({ force }) => !force)
+    return [...this.#demands.keys()].some((key) => !this.#forced.has(key))
   }
 
   fail(): void {
@@ -73,7 +71,10 @@ export class OpenDemands {
   }
 
   add(demand: Demand): void {
-    this.#demands.set(keyOfTarget(demand.target ?? {}), demand)
+    const key = keyOfTarget(demand.target ?? {})
+    this.#demands.set(key, demand)
+    if (demand.force) this.#forced.add(key)
+    else if (demand.isReminder !== true) this.#forced.delete(key)
     if (this.#since === null) this.restart()
   }
 
@@ -103,14 +104,4 @@ export class OpenDemands {
       this.#due()
     })
   }
-}
-
-/** True if the caller has seen the newest token for its target, and a refresh may bring another. */
-export function isDemandUnmet(demand: Demand, newest: CurrentToken | null): boolean {
-  const target = demand.target ?? null
-  if (newest?.epoch !== demand.epoch) return false
-  if (!isTargetOfLogin(newest, target) || targetRejectionReason(newest, target) !== null)
-    return false
-  const token = tokenFor(newest, target)
-  return token === null || !isOlder(demand, token)
 }

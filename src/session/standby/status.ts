@@ -97,5 +97,6 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
     inDoubtSince,
     holder: standby.holder && self,
     suspects: [],
+    takeoverAdvised: undefined,
   }
 }

@@ -25,7 +25,7 @@ async function abandoned(options: Parameters<typeof Cluster.loggedIn>[0]): Promi
 describe("a member without a quorum, where a second use can end the login", () => {
   test("a member without a quorum serves its token until it ends, and does not refresh under a strict policy", async () => {
     const cluster = await abandoned({})
-    cluster.demand(0)
+    cluster.demand(0, true)
     await cluster.runFor(20_000)
     expect(cluster.stages()).toEqual(["ready no_quorum"])
 
@@ -92,7 +92,7 @@ describe("a member without a quorum under multi-use", () => {
     const cluster = await abandoned({ policy: MULTI_USE })
     for (const currentPair of ["1.2", "1.3"]) {
       await cluster.expire()
-      cluster.demand(0)
+      cluster.at(0).used()
       await cluster.until(`it has ${currentPair}`, () => cluster.all(currentPair), 5 * MINUTE_MS)
     }
 

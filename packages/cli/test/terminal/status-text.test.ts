@@ -122,7 +122,7 @@ test("`status` tells a device that reaches neither of two others that it is the 
 test("`status` says who tries next after a lost response, and what is faster", () => {
   const lost = { stage: "connecting", cause: "in_doubt", holder: "z6MkB.1" } as const
   const times = { inDoubtSince: 1_600_000, nextAttemptAt: 1_820_000, since: 1_600_000 }
-  const lines = statusText({ ...WELL, ...lost, ...times }, look).split("\n")
+  const lines = statusText({ ...WELL, ...lost, ...times, takeoverAdvised: true }, look).split("\n")
 
   expect(lines.slice(3, 7)).toEqual([
     "  because      the response to the last refresh was lost",

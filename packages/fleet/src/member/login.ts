@@ -260,7 +260,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   demand(demand: Demand): void {
     this.#order.isAwaited = true
-    this.#login.targets.demand(demand)
+    this.#login.demand(demand)
   }
 
   used(target?: TokenTarget): void {

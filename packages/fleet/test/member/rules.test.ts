@@ -133,7 +133,7 @@ test("nothing is sent under a refresh lock that a failover of the store could fo
   await fleet.runFor(3_000)
 
   expect(fleet.world.server.counts.posts).toBe(0)
-  expect(fleet.stages()[0]).toBe("ready store_unsecured")
+  expect(fleet.stages()[0]).toBe("connecting store_unsecured")
 })
 
 test("a store that has lost everything gets the login back from a process that knows it", async () => {

@@ -113,6 +113,8 @@ export function statusFromGateway(value: unknown): ClusterStatus {
     since: from["since"],
     // The gateway's value says what happens when its own device closes, not this one.
     ifClosed: undefined,
+    // Only a program on the gateway's device can take over.
+    takeoverAdvised: undefined,
     members: members.map((member: unknown) => ({
       capability: "full",
       ...fromJson(checkIsObject(member, "member")),

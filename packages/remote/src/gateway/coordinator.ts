@@ -80,7 +80,8 @@ export class GatewayCoordinator extends Announcer<CoordinatorEvent> implements C
   }
 
   demand(demand: Demand): void {
-    this.#client.demand(demand)
+    // The gateway reminds its own member for as long as a request waits there.
+    if (demand.isReminder !== true) this.#client.demand(demand)
   }
 
   used(): void {

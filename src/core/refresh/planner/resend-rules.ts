@@ -279,6 +279,26 @@ export function nextResendMs(
 }
 
 /**
+ * Returns from when a takeover is worth its risk to a caller that has no usable token, epoch ms:
+ * once the lost request can't arrive any more, and a delay that the server asked for is over.
+ * Returns null if the token has certainly been used, or if
+ * the planned resend makes a takeover needless.
+ *
+ * @param resendMs see {@link nextResendMs}. It isn't brought forward for a rejected access token,
+ *   because a spurious 401 must not put the tokens of the other devices at risk.
+ */
+export function takeoverFromMs(
+  { doubt, givenUpMs }: LockWithGiveUpTime,
+  resendMs: number | null,
+  wallMs: number,
+): number | null {
+  if (doubt === null || doubt.spent) return null
+  const waitMs = Math.max(REQUEST_LIFE_MS, retryAfterMsFromCause(doubt.cause) ?? 0)
+  const goneMs = (givenUpMs ?? doubt.sinceMs) + waitMs
+  return resendMs === null || resendMs > Math.max(goneMs, wallMs) ? goneMs : null
+}
+
+/**
  * Returns until when no member may take the refresh lock for the current pair, epoch ms. If the
  * previous refresh token was sent twice, one of the two requests may still be on its way. It would
  * arrive as a replay, and the server would revoke the login. There is no wait if a replay is
