@@ -130,15 +130,20 @@ describe("the boundaries", () => {
     expect(exported.filter((name) => !used.has(name))).toEqual([])
   })
 
-  // The linter rejects the internals that `.oxlintrc.json` doesn't list.
-  test.each(["fleet", "remote"])("%s uses every internal that is listed for it", (name) => {
-    const [, rule = ""] = read(".oxlintrc.json").split(`"packages/${name}/src/**"`)
-    const listed = [...(rule.split('"files"')[0] ?? "").matchAll(/"!(#internal[^"]+)"/g)]
-    const own = imports.filter(({ path }) => ownerOf(path) === name)
-    const used = new Set(own.map(({ specifier }) => specifier))
+  // These lists should only get shorter. A package that needs more uses `#api` or `#plugin`.
+  test("each package uses exactly the internal modules that are recorded for it", () => {
+    const internal = imports.filter(
+      ({ file, path, specifier }) =>
+        ownerOf(path) !== undefined &&
+        file.startsWith("src/") &&
+        /^(?:#internal|\.)/.test(specifier),
+    )
+    const used = new Set(internal.map(({ file, path }) => `${ownerOf(path)}: ${file}`))
+    const recorded: Record<string, string[]> = JSON.parse(read("test/package-internals.json"))
 
-    expect(listed).not.toEqual([])
-    expect(listed.map(([, each = ""]) => each).filter((each) => !used.has(each))).toEqual([])
+    expect([...used].toSorted()).toEqual(
+      Object.entries(recorded).flatMap(([name, files]) => files.map((file) => `${name}: ${file}`)),
+    )
   })
 })
 
