@@ -2,8 +2,8 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import { isStorageWitness } from "../core/refresh/state/member-id.ts"
 import type { Coordinator } from "../core/ports/coordinator.ts"
+import { otherDevices } from "../core/status/devices.ts"
 import { systemClock } from "../io/machine/clock.ts"
 import { keepAliveDuring, raceWithAbort } from "./keep-alive.ts"
 import type { SavedCluster } from "./profile/inspect.ts"
@@ -43,8 +43,8 @@ export function isReady({ cause, leader }: Pick<ClusterStatus, "cause" | "leader
   return cause === "removed" || (leader !== null && cause !== "starting")
 }
 
-export function isAnotherConnected({ members }: Pick<ClusterStatus, "members">): boolean {
-  return members.some(({ connected, id, self }) => connected && !self && !isStorageWitness(id))
+export function isAnotherConnected(status: Pick<ClusterStatus, "members">): boolean {
+  return otherDevices(status).some(({ connected }) => connected)
 }
 
 /**

@@ -7,6 +7,7 @@
 import { systemClock } from "#internal/io/machine/clock"
 import { accountMetrics, type SessionMetrics } from "#metrics"
 import type { Session } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import type { Permit } from "./access.ts"
 import type { CloseEmitter } from "./client-limits.ts"
 import { Feed } from "./events.ts"
@@ -74,7 +75,7 @@ export class AccountServices {
 
   /** True if the gateway's own login is shared with another device. */
   get hasOtherDevices(): boolean {
-    return this.#ownService.session.status().members.some(({ self }) => !self)
+    return otherDevices(this.#ownService.session.status()).length > 0
   }
 
   /** Returns the service of the gateway's own account, or null if the permit is for another. */

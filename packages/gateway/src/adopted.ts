@@ -15,6 +15,7 @@ import { writeDurably } from "#files/change-file"
 import { ADOPTED_CLIENT_PREFIX, hasUnannouncedPrograms } from "#plugin/programs"
 import type { ProfileDirectory } from "#internal/io/machine/profile"
 import type { Session } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import { listClientNames, removeClient } from "./clients.ts"
 import { hasMoves } from "./moves/records.ts"
 
@@ -136,7 +137,8 @@ export function finishMovesInBackground(clients: string, session: Session): () =
  */
 export async function publishPlaceholders(clients: string, session: Session): Promise<boolean> {
   const { members, stage } = session.status()
-  if (members.length === 1 || stage === "relogin" || !hasUnannouncedPrograms(clients)) return true
+  const isAlone = otherDevices({ members }).length === 0
+  if (isAlone || stage === "relogin" || !hasUnannouncedPrograms(clients)) return true
   if (!members.some(({ capability, self }) => self && capability === "full")) return false
   const token = await session.getToken({ mode: "force", timeoutMs: TELLING_MS }).catch(() => null)
   return token !== null && token.unmet === undefined

@@ -12,6 +12,7 @@ import { openSession } from "#api/open"
 import type { ClusterStatus, Session } from "#api/types"
 import { onDisk } from "#plugin/inspect"
 import { isAnotherConnected, hasLoadedSavedState, isReady, waitUntil } from "#plugin/wait"
+import { otherDevices } from "#plugin/devices"
 import type { LoginFolder } from "./login-folder.ts"
 
 /**
@@ -32,7 +33,7 @@ async function endLogin(profile: string, signal: AbortSignal): Promise<void> {
   const session = await openSession({ profile })
   try {
     const { cause, members } = await completeStatus(session, profile, signal)
-    const isAlone = members.length === 1 && members[0]?.self === true
+    const isAlone = members.some(({ self }) => self) && otherDevices({ members }).length === 0
     // If other machines share the login, they keep it.
     if (cause !== "removed")
       await (isAlone ? session.logout({ revoke: true }) : leave(session, signal))

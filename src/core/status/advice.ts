@@ -21,6 +21,7 @@ import type {
   StageStatus,
   Step,
 } from "./advice-types.ts"
+import { otherDevices } from "./devices.ts"
 import type { Stage } from "./status.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
@@ -359,11 +360,6 @@ const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
 const isStorage = ({ id }: AdviceMember): boolean => isStorageWitness(id)
 const namesOf = (members: readonly AdviceMember[]): readonly string[] =>
   members.map(({ name }) => name)
-
-/** The storage witness can't be opened, stolen or restored like a device. */
-function otherDevices({ members }: AdviceStatus): readonly AdviceMember[] {
-  return members.filter((one) => !one.self && !isStorage(one))
-}
 
 function mayRefresh({ members }: AdviceStatus): boolean {
   return members.some((one) => one.self && isFull(one))

@@ -9,6 +9,7 @@ import { describeStorageWarning } from "#plugin/status"
 import { describeStage } from "#api/describe"
 import type { ProfileFacts } from "#plugin/inspect"
 import type { ClusterStatus, MemberStatus } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import { releasedLoginText } from "../adopted-programs.ts"
 import type { Context } from "../context.ts"
 import {
@@ -109,8 +110,8 @@ export function membersCheck(status: ClusterStatus): Check {
     const hint = `too few can be reached; ${step}`
     return check("warn", "members", detail, hint)
   }
-  const isLate = members.some(
-    (one) => !one.self && one.connected && (one.generation ?? generation) < generation,
+  const isLate = otherDevices(status).some(
+    (one) => one.connected && (one.generation ?? generation) < generation,
   )
   return isLate
     ? check("warn", "members", detail, "devices that are behind catch up within seconds")

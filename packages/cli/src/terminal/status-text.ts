@@ -14,6 +14,7 @@ import {
 import { advise, advisesStandbyLogin } from "#admin/advice"
 import { describeStage } from "#api/describe"
 import type { ClusterStatus, MemberStatus, Stage } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import type { TextStyle } from "./output.ts"
 import { nextSteps, precautionLines } from "./next-steps.ts"
 import {
@@ -117,7 +118,7 @@ function standbyText({ members, singleGrant, stage, standby }: ClusterStatus): s
     return "keeps this device working until you log in again"
   if (standby === "active") return "in use until the shared login can be refreshed again"
   if (standby === "ready") return "ready for when this device can't reach the others"
-  if (singleGrant !== true || members.length < 2) return null
+  if (singleGrant !== true || otherDevices({ members }).length === 0) return null
   return "none, because the server allows only one login per account"
 }
 

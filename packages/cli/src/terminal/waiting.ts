@@ -2,6 +2,7 @@
 
 import { quote, quotedNames } from "#base/errors"
 import type { ClusterStatus, Session } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import type { Output } from "./output.ts"
 import { timeOfDayText } from "./text.ts"
 
@@ -53,15 +54,7 @@ function waitsFor(status: ClusterStatus): Reason | null {
     return { text: "waiting for the program that runs this login here, which isn't responding" }
   if (cause === "store_unreachable")
     return { text: "waiting for the login's store, which cannot be reached" }
-  const others = members.filter(({ self }) => !self)
-  if (!quorum && others.length > 0) {
-    const silent = others.filter(({ connected }) => !connected)
-    const hasStorage = status.storageWitness === "ok" || status.storageWitness === "pending"
-    return {
-      text: `trying to reach ${quotedNames(silent.length > 0 ? silent : others)}`,
-      afterMs: hasStorage ? STORAGE_MS : SILENT_MS,
-    }
-  }
+  if (!quorum && members.length > 1) return waitsForQuorum(status)
   const refreshing = members.find(({ id }) => id === holder)
   // A restored device holds the lock only as a precaution, and has sent nothing.
   if (refreshing === undefined || cause === "restored") return null
@@ -74,6 +67,20 @@ function waitsFor(status: ClusterStatus): Reason | null {
   return cause === "in_doubt"
     ? { text: "the response to the last refresh was lost; waiting in case it still arrives" }
     : { text: "waiting for the authorization server's response", afterMs: SERVER_MS }
+}
+
+function waitsForQuorum(status: ClusterStatus): Reason {
+  const { storageWitness = "not_configured" } = status
+  const others = otherDevices(status)
+  const silent = others.filter(({ connected }) => !connected)
+  const devices = quotedNames(silent.length > 0 ? silent : others)
+  const usesStorage = storageWitness !== "not_configured" || others.length === 0
+  const names = [devices, usesStorage && "the storage witness"].filter(Boolean)
+  const isLoading = storageWitness === "ok" || storageWitness === "pending"
+  return {
+    text: `trying to reach ${names.join(" or ")}`,
+    afterMs: isLoading ? STORAGE_MS : SILENT_MS,
+  }
 }
 
 /**

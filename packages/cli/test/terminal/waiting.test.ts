@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest"
 
 import { closeAfterPendingRefresh, printWaitReasons } from "../../src/terminal/waiting.ts"
+import { STORAGE_WITNESS_KEY } from "../../../../src/core/refresh/state/member-id.ts"
 import type { ClusterStatus } from "../../../../src/session/types.ts"
 
 const member = (name: string, more: object = {}) => ({ id: name, name, connected: true, ...more })
@@ -60,10 +61,14 @@ test.each([
 })
 
 test.each(["ok", "pending"])("a storage witness that is %s gets time to respond", (state) => {
-  const members = [DESK, member("laptop", { connected: false })]
+  const storage = member("storage", { id: `${STORAGE_WITNESS_KEY}.1`, connected: false })
+  const members = [DESK, member("laptop", { connected: false }), storage]
   const status = { quorum: false, members, storageWitness: state }
   expect(toldAfter(9_000, status)).toEqual([])
-  expect(toldAfter(60_000, status)).toEqual(['trying to reach "laptop"'])
+  expect(toldAfter(60_000, status)).toEqual(['trying to reach "laptop" or the storage witness'])
+  expect(toldAfter(60_000, { ...status, members: [DESK, storage] })).toEqual([
+    "trying to reach the storage witness",
+  ])
   expect(toldAfter(2_000, { ...status, storageWitness: "denied" })).toHaveLength(1)
 })
 

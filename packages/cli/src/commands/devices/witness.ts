@@ -6,6 +6,7 @@ import { setupState } from "#admin/witness-storage"
 import { raceWithAbort } from "#internal/session/keep-alive"
 import { describeStage } from "#api/describe"
 import type { ClusterStatus, Session } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import type { Context } from "../../context.ts"
 import { nextSteps, precautionLines, precautionsOf } from "../../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
@@ -64,7 +65,7 @@ function printProgress({ output }: Context, session: Session): () => void {
     const status = session.status()
     const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))
     if (!isLoaded || !precautionsOf(status).some(({ type }) => type === "finish-setup")) return
-    const others = otherDevices(status).filter(({ connected }) => connected)
+    const others = otherFullDevices(status).filter(({ connected }) => connected)
     const devices = others.length === 0 ? "this device" : `this device and ${quotedNames(others)}`
     output.note(`setting up the storage witness. Keep ${devices} on until that is done`)
     clearInterval(timer)
@@ -72,14 +73,14 @@ function printProgress({ output }: Context, session: Session): () => void {
   return () => clearInterval(timer)
 }
 
-function otherDevices({ members }: ClusterStatus): ClusterStatus["members"] {
-  return members.filter(({ capability, self }) => capability === "full" && !self)
+function otherFullDevices(status: ClusterStatus): ClusterStatus["members"] {
+  return otherDevices(status).filter(({ capability }) => capability === "full")
 }
 
 function doneText(before: ClusterStatus, status: ClusterStatus): string {
   // What the device still needs follows this text.
   if (precautionsOf(status).length > 0) return "This device uses the storage witness now."
-  const partner = quotedNames(otherDevices(status).filter(({ role }) => role === "voter"))
+  const partner = quotedNames(otherFullDevices(status).filter(({ role }) => role === "voter"))
   // Only a device that has the URL can have added the witness.
   return before.storageWitness === "not_configured"
     ? `Done. This device and ${partner} each get tokens while the other is off.`

@@ -30,6 +30,7 @@ import {
 import { isPlaceholder } from "#plugin/placeholders"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus, Session } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { stopIfUnneeded } from "../../programs-after-login.ts"
@@ -175,9 +176,9 @@ function adoptedLoginIn(
  * Names the devices and programs that go on using the login. A program whose file is gone doesn't
  * count.
  */
-function otherUsersText({ profile }: Context, { members }: ClusterStatus, client: string): string {
+function otherUsersText({ profile }: Context, status: ClusterStatus, client: string): string {
   const directory = openProfileDirectory(profile)
-  const devices = members.filter(({ self }) => !self).map(({ name }) => name)
+  const devices = otherDevices(status).map(({ name }) => name)
   const files = new Map(adoptedPrograms(directory).map((one) => [one.client, one.file]))
   const programs = listClientNames(directory.gatewayClients).flatMap((name) => {
     const file = files.get(name) ?? null

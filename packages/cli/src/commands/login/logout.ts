@@ -6,6 +6,7 @@
 
 import { isQuorateError, quotedNames } from "#base/errors"
 import type { MemberStatus } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
@@ -36,10 +37,11 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
     return { before, after: session.status(), revoked }
   })
   const { after, before, revoked } = done
-  const { epoch, members } = after
+  const { epoch } = after
+  const others = otherDevices(after)
   const hadStandby = before.standby === "ready" || before.standby === "active"
   const wasLoggedIn = before.generation > 0 || epoch > before.epoch || hadStandby
-  const unconfirmed = epoch === 0 ? [] : members.filter(mayStillBeLoggedIn)
+  const unconfirmed = epoch === 0 ? [] : others.filter(mayStillBeLoggedIn)
   output.answer(
     {
       logged_out: true,
@@ -49,9 +51,9 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
     },
     resultText(wasLoggedIn, unconfirmed),
   )
-  if (!after.quorum && members.length > 1) output.note(STAYS_LOGGED_OUT)
+  if (!after.quorum && others.length > 0) output.note(STAYS_LOGGED_OUT)
   if (revoked === true) output.note("the server has revoked the login")
-  if (revoked === true && members.some(mayHaveStandby)) output.note(OTHER_STANDBY_NOT_REVOKED)
+  if (revoked === true && others.some(mayHaveStandby)) output.note(OTHER_STANDBY_NOT_REVOKED)
   if (keepGrant || revoked === true) return
   if (wasLoggedIn)
     output.note(
@@ -63,13 +65,13 @@ export async function logout(context: Context, options: LogoutOptions): Promise<
 }
 
 /** A primary process before 0.7.0 only says which peers have reported that they have no token. */
-function mayStillBeLoggedIn({ capability, generation, loggedOut, self }: MemberStatus): boolean {
-  return !self && capability !== "witness" && !(loggedOut ?? generation === 0)
+function mayStillBeLoggedIn({ capability, generation, loggedOut }: MemberStatus): boolean {
+  return capability !== "witness" && !(loggedOut ?? generation === 0)
 }
 
 /** No device knows whether another one has a standby login. */
-function mayHaveStandby({ capability, self }: MemberStatus): boolean {
-  return !self && capability === "full"
+function mayHaveStandby({ capability }: MemberStatus): boolean {
+  return capability === "full"
 }
 
 function resultText(wasLoggedIn: boolean, unconfirmed: readonly MemberStatus[]): string {

@@ -7,6 +7,7 @@
 import { quote, retryableError, refusedError } from "#base/errors"
 import { publicKeyFromMemberId } from "#admin/members"
 import type { ClusterStatus, RecoverOptions, RecoverPreview, Session } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import type { Context } from "../../context.ts"
 import { waitForClusterState } from "../../with-session.ts"
 import { logInHere } from "../login/login.ts"
@@ -22,8 +23,16 @@ const CURRENT_MS = 300_000
 /** How long the member may take to restart under its new ID. */
 const RESTART_MS = 10_000
 
-/** Returns the devices that don't answer. */
+/** Returns the user's devices that don't answer. */
 export function missingDevices(
+  preview: RecoverPreview,
+  status: ClusterStatus,
+): ClusterStatus["members"] {
+  return otherDevices({ members: missingMembers(preview, status) })
+}
+
+/** The same with the storage witness, which takes no part in a recovery. */
+export function missingMembers(
   { survivors }: RecoverPreview,
   { members }: ClusterStatus,
 ): ClusterStatus["members"] {

@@ -6,7 +6,7 @@
 
 import { quote, refusedError, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { publicKeyFromMemberId } from "#admin/members"
+import { isStorageWitness, publicKeyFromMemberId } from "#admin/members"
 import type { JsonObject } from "#plugin/json"
 import type { ClusterStatus, MemberStatus, RecoverPreview, Session } from "#api/types"
 import { confirmed } from "../../terminal/confirm.ts"
@@ -18,6 +18,7 @@ import {
   recoverOnThisDevice,
   logInAgain,
   missingDevices,
+  missingMembers,
   deviceName,
   assertRecoveryPossible,
   waitForUnknownDevices,
@@ -110,11 +111,11 @@ export function previewText(preview: RecoverPreview, status: ClusterStatus, canE
   // A restored device waits for another one to let it in again.
   const restored = missing.filter(({ connected }) => connected)
   const lost = missing.filter(({ connected }) => !connected)
+  const reachable = preview.survivors.filter(({ id }) => !isStorageWitness(id))
   const known = [
     "These devices are reachable:",
-    ...preview.survivors.map(({ id }) => {
-      const best =
-        id === preview.best && preview.survivors.length > 1 ? ", which has the newest data" : ""
+    ...reachable.map(({ id }) => {
+      const best = id === preview.best && reachable.length > 1 ? ", which has the newest data" : ""
       return `  ${deviceName(id, status)}${best}`
     }),
     ...restored.map(({ name }) => `  ${quote(name)}, which was restored from a backup`),
@@ -168,6 +169,6 @@ function previewJson(preview: RecoverPreview, status: ClusterStatus): JsonObject
     best,
     holder,
     survivors: survivors.map((survivor) => ({ ...survivor })),
-    missing: missingDevices(preview, status).map(({ id }) => id),
+    missing: missingMembers(preview, status).map(({ id }) => id),
   }
 }

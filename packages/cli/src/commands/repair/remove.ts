@@ -28,6 +28,7 @@ import {
   withSession,
 } from "../../with-session.ts"
 import { waitUntil } from "#plugin/wait"
+import { otherDevices } from "#plugin/devices"
 import { agreeToLeave } from "./leave.ts"
 import { removeStolen } from "./remove-stolen.ts"
 
@@ -151,12 +152,11 @@ function hasOddVoters({ members }: ClusterStatus): boolean {
  * Returns the error for a removal that isn't even tried. It would wait half a minute for devices
  * that may be permanently lost, including the one to remove.
  */
-function tooFewToRemove(
-  { connected, name }: MemberStatus,
-  { members }: ClusterStatus,
-): QuorateError {
-  const away = members.filter((one) => !one.self && !one.connected)
-  const message = `there is no quorum to remove ${quote(name)}; unreachable: ${quotedNames(away)}`
+function tooFewToRemove({ connected, name }: MemberStatus, status: ClusterStatus): QuorateError {
+  const away = otherDevices(status).filter((one) => !one.connected)
+  const problem = `there is no quorum to remove ${quote(name)}`
+  if (away.length === 0) return retryableError("NO_QUORUM", problem, "see `quorate status`")
+  const message = `${problem}; unreachable: ${quotedNames(away)}`
   const isOnlyOne = !connected && away.length === 1
   const hint = isOnlyOne
     ? `if it is permanently lost: quorate recover. If it was stolen: quorate remove --compromised ${shellWord(name)}`

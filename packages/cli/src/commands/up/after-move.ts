@@ -5,6 +5,7 @@
  */
 
 import { advise } from "#admin/advice"
+import { otherDevices } from "#plugin/devices"
 import { dateTimeText } from "../../terminal/text.ts"
 import { answered, canAsk } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
@@ -31,7 +32,10 @@ export async function askHowToResumeAfterMove(context: Context): Promise<void> {
       await refreshHere(session, signal, before)
       return output.note("the login continues here")
     }
-    const others = members.length > 1 ? "another device of this login" : "one of your other devices"
+    const others =
+      otherDevices({ members }).length > 0
+        ? "another device of this login"
+        : "one of your other devices"
     output.note(
       `nothing was sent. Run \`quorate up\` on ${others}: it brings the newest login here. If there is none: \`quorate login\``,
     )

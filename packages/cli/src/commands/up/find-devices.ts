@@ -8,7 +8,7 @@
  */
 
 import { openKey, readSavedAddresses } from "#admin/settings"
-import { isStorageWitness, publicKeyFromMemberId } from "#admin/members"
+import { publicKeyFromMemberId } from "#admin/members"
 import { isLoopbackAddress, type Ticket } from "#admin/tickets"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import {
@@ -25,6 +25,7 @@ import { reachableAddresses, readMemberAddresses } from "../../terminal/reach.ts
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import { isAnotherConnected, waitUntil } from "#plugin/wait"
 import { quotedNames } from "#base/errors"
+import { otherDevices } from "#plugin/devices"
 
 /** How long to look, in ms. This is long enough to type the command on the other device. */
 const LOOKING_MS = 30_000
@@ -136,10 +137,11 @@ function isConnectedToOthers(status: ClusterStatus): boolean {
 }
 
 const isConnectedToAll = (status: ClusterStatus): boolean =>
-  status.members.length < 2 ? isAlone(status) : missingDevices(status).length === 0
+  otherDevices(status).length === 0 ? isAlone(status) : missingDevices(status).length === 0
 
 /** False for a device that was restored from a backup, because it may have forgotten the others. */
-const isAlone = (status: ClusterStatus): boolean => status.members.length < 2 && !isRestored(status)
+const isAlone = (status: ClusterStatus): boolean =>
+  otherDevices(status).length === 0 && !isRestored(status)
 
 const hasQuorumWithStorage = (status: ClusterStatus): boolean =>
   status.quorum && status.storageWitness === "ok" && !isRestored(status)
@@ -147,8 +149,8 @@ const hasQuorumWithStorage = (status: ClusterStatus): boolean =>
 const isRestored = ({ cause, restoredFrom }: ClusterStatus): boolean =>
   cause === "restored" || restoredFrom !== undefined
 
-function missingDevices({ members }: ClusterStatus): readonly MemberStatus[] {
-  return members.filter(({ connected, id, self }) => !connected && !self && !isStorageWitness(id))
+function missingDevices(status: ClusterStatus): readonly MemberStatus[] {
+  return otherDevices(status).filter(({ connected }) => !connected)
 }
 
 const namesOf = (members: readonly MemberStatus[]): string =>

@@ -9,7 +9,6 @@ import { dirname, join } from "node:path"
 
 import { isQuorateError, retryableError, withErrorMessage, quotedNames } from "#base/errors"
 import { shellWord } from "#base/typed"
-import { isStorageWitness } from "#admin/members"
 import { adoptedPrograms } from "#gateway/programs"
 import { cliPrefixForProfile } from "#gateway/clients"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
@@ -18,7 +17,8 @@ import { TICKETS_FOLDER } from "#admin/open-tickets"
 import { BINDING_FILE, deleteStoreNote, hostLock, STANDBY_FOLDER } from "#admin/profile"
 import { onDisk } from "#plugin/inspect"
 import { hasRecord } from "#admin/settings"
-import type { ClusterStatus } from "#api/types"
+import type { ClusterStatus, Session } from "#api/types"
+import { otherDevices } from "#plugin/devices"
 import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { linesText } from "../../terminal/text.ts"
@@ -118,50 +118,58 @@ async function leaveOrLogOut(
         "it isn't clear yet which devices share the login; nothing was changed",
         "open another device of this login, and try again",
       )
-    const status = session.status()
-    agree(consequencesText(status) + programsLosingLogin(context.profile))
-    const ended = (left: boolean, revoked: boolean | null): EndedLogin => ({
-      left,
-      revoked,
-      epoch: session.status().epoch,
-    })
-    if (status.cause === "removed") return ended(false, null)
-    if (othersOf(status).length === 0) {
-      const { revoked } = await session.logout({ revoke: "own" })
-      // The profile is deleted now, so quorate can't try again later.
-      if (revoked === false && status.generation > 0) context.output.note(REVOCATION_FAILED)
-      return ended(false, revoked)
-    }
-    try {
-      await session.leave()
-      return ended(true, null)
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      if (!force)
-        throw withErrorMessage(
-          error,
-          `${error.message}; nothing was changed`,
-          "start quorate on another device and try again. --force resets " +
-            "without the others, which may then need `quorate recover`",
-        )
-      context.output.note(
-        `the other devices still list this one. Run \`quorate remove\` there (${error.message})`,
-      )
-      return ended(false, null)
-    }
+    return leaveOrLogOutNow(session, context, force, agree)
   })
+}
+
+async function leaveOrLogOutNow(
+  session: Session,
+  context: Context,
+  force: boolean,
+  agree: RequireConfirmation,
+): Promise<EndedLogin> {
+  const status = session.status()
+  agree(consequencesText(status) + programsLosingLogin(context.profile))
+  const ended = (left: boolean, revoked: boolean | null): EndedLogin => ({
+    left,
+    revoked,
+    epoch: session.status().epoch,
+  })
+  if (status.cause === "removed") return ended(false, null)
+  if (otherDevices(status).length === 0) {
+    const { revoked } = await session.logout({ revoke: "own" })
+    // The profile is deleted now, so quorate can't try again later.
+    if (revoked === false && status.generation > 0) context.output.note(REVOCATION_FAILED)
+    return ended(false, revoked)
+  }
+  try {
+    await session.leave()
+    return ended(true, null)
+  } catch (error) {
+    if (!isQuorateError(error)) throw error
+    // The attempt may have shown that the others have left. That needs the user's consent anew.
+    if (error.code === "LAST_VOTER" && otherDevices(session.status()).length === 0)
+      return leaveOrLogOutNow(session, context, force, agree)
+    if (!force)
+      throw withErrorMessage(
+        error,
+        `${error.message}; nothing was changed`,
+        "start quorate on another device and try again. --force resets " +
+          "without the others, which may then need `quorate recover`",
+      )
+    context.output.note(
+      `the other devices still list this one. Run \`quorate remove\` there (${error.message})`,
+    )
+    return ended(false, null)
+  }
 }
 
 const ADOPTED_LOGIN_DELETED =
   "a login that `quorate adopt` took from a program's file is deleted too"
 
-const othersOf = ({ cause, members }: ClusterStatus): ClusterStatus["members"] =>
-  cause === "removed" ? [] : members.filter(({ self }) => !self)
-
 function consequencesText(status: ClusterStatus): string {
-  const others = othersOf(status)
-  if (others.length > 0) {
-    const devices = others.filter(({ id }) => !isStorageWitness(id))
+  const devices = otherDevices(status)
+  if (devices.length > 0 && status.cause !== "removed") {
     const self = status.members.find((one) => one.self)
     const meeting = meetingText(self?.id, status) ?? possibleMeetingText(status)
     return linesText([
