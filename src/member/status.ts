@@ -351,7 +351,10 @@ function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" |
   // start.
   const isCurrent =
     leader === null ? replicatedLog.appliedTerm > 0 : replicatedLog.appliedTerm === term
-  if (run.hasStopped || !isCurrent) return {}
+  // Whether another device could continue isn't known before the storage has responded.
+  const awaitsStorage =
+    options.storageWitness?.state === "pending" && config.voters.some(isStorageWitness)
+  if (run.hasStopped || !isCurrent || awaitsStorage) return {}
   const members = voting.presences().map((presence) => judgedByToken(options, presence))
   const strangers = options.peers
     .list(state, config)

@@ -95,6 +95,8 @@ export function loginRequired(status: ClusterStatus): QuorateError {
 }
 
 const TAKEOVER_HINT = "If the login was not used after its files were copied, call `takeOver()`."
+const ADDRESS_HINT =
+  "If one is running, the devices' addresses may have changed. To find them in the same network, set `cluster.mdns` on each."
 const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
 
 /** The error of a login that the cluster couldn't store. */
@@ -121,7 +123,17 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const advised = status.takeoverAdvised === true ? "To do that, call `takeOver()`." : null
   const takeover = mayTakeOver ? TAKEOVER_HINT : null
   const standby = advisesStandbyLogin(advice).now ? STANDBY_HINT : null
-  const hint = [detail && `${detail}.`, action, advised, standby ?? login, takeover, next]
+  const isLost = advice.steps.some(({ type }) => type === "find-devices")
+  const addresses = isLost && advice.storageProblem === null ? ADDRESS_HINT : null
+  const hint = [
+    detail && `${detail}.`,
+    action,
+    advised,
+    addresses,
+    standby ?? login,
+    takeover,
+    next,
+  ]
     .filter((text) => text !== null)
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {

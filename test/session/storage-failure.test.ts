@@ -27,6 +27,14 @@ test("a timeout names the problem of the storage witness, if that costs the quor
   expect(timedOut({ ...WITHOUT_STORAGE, quorum: true, cause: null }).hint).not.toContain("storage")
 })
 
+test("a timeout without any peer says that the addresses may have changed", () => {
+  const members = WITHOUT_STORAGE.members.slice(0, 2)
+  const lost = { ...WITHOUT_STORAGE, members, storageWitness: undefined }
+  expect(timedOut(lost).hint).toMatch(/addresses may have changed.*set `cluster.mdns` on each/)
+  // The storage is the nearer remedy.
+  expect(timedOut(WITHOUT_STORAGE).hint).not.toContain("addresses")
+})
+
 test("the banner names the problem of the storage witness, and has no button", () => {
   expect(describeStage({ ...WITHOUT_STORAGE, storageWitness: "unreachable" })).toEqual({
     silent: false,

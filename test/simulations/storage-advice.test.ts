@@ -36,7 +36,7 @@ test("a device that sleeps during a refresh is named by the other one", async ()
   expect(await apart.getsToken(desk)).toBe(false)
 
   expect(describeStage(desk.status())).toMatchObject({
-    detail: expect.stringContaining("went to sleep or offline during a refresh"),
+    detail: expect.stringContaining("can't be reached has begun a refresh"),
     action: "Open m1.",
   })
 })
@@ -79,6 +79,21 @@ test("the storage witness is pending until it votes, and names the device that i
     expect(device.status().storageWitness).toBe("ok")
     expect(describeStage(device.status()).advice).toBeUndefined()
   }
+})
+
+test("no outlook is given while a slow storage is being loaded", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop, storage } = apart
+  await apart.meet()
+  apart.off(laptop)
+  storage.callMs = 15_000
+  await apart.open(desk)
+  await apart.on(laptop)
+  await home.runFor(8_000)
+  expect(laptop.status()).toMatchObject({ quorum: true, storageWitness: "pending" })
+  expect(laptop.status().ifClosed).toBeUndefined()
+  await home.runFor(60_000)
+  expect(laptop.status().ifClosed?.successors).toEqual([desk.member.id])
 })
 
 test("a device that joins while a voter is off is told to meet it", async () => {

@@ -121,7 +121,7 @@ test.for(["is unreachable", "responds with 503"])(
     await apart.on(laptop)
     expect(await apart.getsToken(laptop, MINUTE_MS)).toBe(false)
     expect(storage.counts.writes - writes).toBeLessThanOrEqual(6)
-    expect(laptop.status().holder).toBeNull()
+    expect(laptop.status()).toMatchObject({ holder: null, stage: "connecting" })
     setFault(false)
     expect(await apart.getsToken(laptop, MINUTE_MS)).toBe(true)
   },

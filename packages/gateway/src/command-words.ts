@@ -48,5 +48,6 @@ export function rewriteHintForCli(hint: string): string {
       "run `quorate logout` to end the login, then delete the profile",
       "run `quorate reset`",
     )
+    .replace("set `cluster.mdns` on each", "run `quorate up` on each at the same time")
     .replace("device, with a new profile", "device (`quorate invite`), then run `quorate up` here")
 }

@@ -18,6 +18,7 @@ test.each([
   ["call `takeOver()` or log in again", "run `quorate takeover` or log in again"],
   ["choose another `profile`", "choose another --profile"],
   ["check `status().members`", "check `quorate devices`"],
+  ["set `cluster.mdns` on each", "run `quorate up` on each at the same time"],
   ["it must answer `get` and `store`", "it must answer `get` and `store`"],
 ])("on a terminal and for a gateway's client, %j becomes %j", (hint, expected) => {
   expect(describeFailure(refused(hint)).hint).toBe(expected)

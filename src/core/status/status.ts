@@ -13,6 +13,7 @@ import { kindOfCode } from "../oauth/servers/refusals.ts"
 import type { CauseCode } from "../oauth/types.ts"
 import type { CheckedCause, OwnCause } from "../refresh/causes.ts"
 import { causeForDisplay } from "../refresh/refusal-cause.ts"
+import { isStorageWitness } from "../refresh/state/member-id.ts"
 import { possibleTokenSenders } from "../refresh/state/members.ts"
 import { awaitsLogin } from "../refresh/state/recover.ts"
 import { isBadNews } from "./bad-news.ts"
@@ -349,8 +350,10 @@ function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): De
 function stageDuringRetries({ state }: StageView, untilMs: number | null): DerivedStage {
   const { failures, lastFailure: cause } = state
   if (cause === null) return stageNow("refreshing", null, untilMs)
-  const silent =
-    failures < SILENT_ATTEMPTS && !needsPause(cause) && permanentFailureOf(cause) === null
+  // With a storage witness, the third attempt comes only after a minute.
+  const hasStorage = state.members.some(({ id }) => isStorageWitness(id))
+  const isFew = failures < SILENT_ATTEMPTS - (hasStorage ? 1 : 0)
+  const silent = isFew && !needsPause(cause) && permanentFailureOf(cause) === null
   return silent ? stageNow("retrying", cause, untilMs) : stageNow("connecting", cause, untilMs)
 }
 

@@ -9,6 +9,8 @@ export type StorageProblem =
   | "refused"
   | "synced_folder"
   | "no_git"
+  | "git_failed"
+  | "failed_here"
   | "unknown_host"
   | "no_credentials"
   | "denied"
@@ -45,6 +47,14 @@ export const STORAGE_EN: StorageTexts = {
     "use a repository on a git host, or a bucket",
   ],
   no_git: ["git isn't installed", "install git, and put it in the PATH of this program"],
+  git_failed: [
+    "git has failed",
+    "run `git ls-remote URL` as this user, and correct what it reports",
+  ],
+  failed_here: [
+    "the attempt has failed on this device",
+    "check its disk and its temporary folder, and see the log",
+  ],
   unknown_host: [
     "SSH doesn't know the host's key, or the key has changed",
     "connect once with `ssh` as this user, and verify the key",
@@ -57,7 +67,10 @@ export const STORAGE_EN: StorageTexts = {
     "the storage denies access",
     "check that the credentials allow writing. For SSH, use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK). To replace a bucket's keys, repeat the setup with the new ones",
   ],
-  not_found: ["the repository or bucket doesn't exist", "create it, or correct the URL"],
+  not_found: [
+    "the repository or bucket doesn't exist, or these credentials have no access to it",
+    "check the URL and the account, or create it. git settings for a single folder (includeIf) don't apply to quorate",
+  ],
   no_swap: [
     "the storage doesn't reject a stale write, so two devices could use the same refresh token",
     "use a git repository, or a bucket that supports conditional writes",
@@ -94,6 +107,8 @@ export const STORAGE_ZH: StorageTexts = {
     "请使用 git 托管服务上的仓库，或存储桶",
   ],
   no_git: ["未安装 git", "请安装 git，并将其加入此程序的 PATH"],
+  git_failed: ["git 运行失败", "请以此用户身份运行 `git ls-remote URL`，并解决它报告的问题"],
+  failed_here: ["此次尝试在本设备上失败", "请检查磁盘和临时文件夹，并查看日志"],
   unknown_host: ["SSH 不认识主机密钥，或密钥已更改", "请以此用户身份用 `ssh` 连接一次，并核对密钥"],
   no_credentials: [
     "没有存储桶的凭据",
@@ -103,7 +118,10 @@ export const STORAGE_ZH: StorageTexts = {
     "存储拒绝访问",
     "请确认凭据有写入权限。使用 SSH 时请用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）。如需更换存储桶的密钥，请用新密钥重新设置",
   ],
-  not_found: ["仓库或存储桶不存在", "请创建它，或更正 URL"],
+  not_found: [
+    "仓库或存储桶不存在，或这些凭据无权访问它",
+    "请检查 URL 和账户，或创建它。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
+  ],
   no_swap: [
     "存储不拒绝过时的写入，两台设备可能使用同一个刷新令牌",
     "请使用 git 仓库，或支持条件写入的存储桶",

@@ -39,7 +39,7 @@ export const EN = {
     in_doubt: "the response to the last refresh was lost",
     spent_elsewhere: "another device has refreshed and cannot be reached",
     holder_away:
-      "a device went to sleep or offline during a refresh, and may have the only valid token",
+      "a device that can't be reached has begun a refresh, and may have the only valid token",
     slow_answer: "the server has not responded yet",
     no_full_member: "no device that may refresh can be reached",
     earlier_request: "an earlier request may still be in progress, so the next one has to wait",

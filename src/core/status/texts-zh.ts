@@ -34,7 +34,7 @@ export const ZH_HANS: typeof EN = {
     outdated: "其他设备使用的 quorate 版本比此应用的更新",
     in_doubt: "上次刷新的应答丢失了",
     spent_elsewhere: "另一台设备已刷新，但无法连接",
-    holder_away: "有设备在刷新期间进入睡眠或离线，唯一有效的令牌可能在它那里",
+    holder_away: "有一台无法连接的设备已开始刷新，唯一有效的令牌可能在它那里",
     slow_answer: "服务器尚未应答",
     no_full_member: "没有可连接的设备有权刷新",
     earlier_request: "先前的请求可能仍在途中，下一次请求正在等待",

@@ -1,4 +1,4 @@
-/** Finds out why a fetch or a push has failed, from what git, ssh and the host have printed. */
+/** Finds out why git has failed, from what it, ssh and the host have printed. */
 
 import { StorageError, type StorageProblem } from "../../core/ports/witness-storage.ts"
 import { RateLimitError } from "./rate-limit.ts"
@@ -7,24 +7,37 @@ import { storageWords } from "./words.ts"
 
 /** The cause is in the last lines. A host may print a banner before them. */
 const LINES_MAX = 4
+/** The patterns see no more than this, because some take quadratic time on one line. */
+const SEARCHED = { lines: 100, lineLength: 1_000 }
 const RATE_LIMIT = /(?:error:|HTTP) 429/
 const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
-/** The first match counts. Whatever else the host says is a refusal. */
+/** What only the host says, however git or ssh pass it on. */
+const FROM_HOST = /^(?:remote:|ERROR:)/m
+/** The first match counts. */
 const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
+  // Without the developer tools, macOS has a program named git that only offers to install them.
+  [/^(?:xcode-select|xcrun): (?:error|note)/m, "no_git"],
   [/Host key verification failed/, "unknown_host"],
   [/^ssh: (?:connect to host|Could not resolve)/m, "unreachable"],
+  // These also contain words such as "denied", but they are about this machine.
+  [
+    /cannot (?:run|exec)|^\S*sh: .*(?:not found|Permission denied)$|^fatal: unable to access '[^']*[^/']': Permission denied$|error setting certificate|SSL CA cert/m,
+    "git_failed",
+  ],
   [
     /does not appear to be a git repository|repository .*(?:not found|does not exist)|project .*could not be found/i,
     "not_found",
   ],
   [
-    /denied|Authentication fail|could not read (?:Username|Password)|(?:error:|HTTP) 40[13]|read.only|not allowed to push|key has expired/i,
+    /denied|Authentication fail|could not read (?:Username|Password)|(?:error:|HTTP) 40[13]|read.only|not (?:allowed to push|authorized)|key has expired/i,
     "denied",
   ],
   [/(?:error:|HTTP) 5\d\d|cannot lock ref/, "unavailable"],
   [/\[remote rejected\]|(?:error:|HTTP) [34]\d\d|remote error/, "refused"],
+  // The host has responded, but this machine doesn't trust it.
+  [/certificate (?:problem|verif|subject)/, "git_failed"],
   [
-    /unable to access|RPC failed|Connection (?:closed|reset|timed out|to \S+ closed)|closed by remote host|not responding|Broken pipe|exchange_identification|mux_client|cannot run|not found$/m,
+    /unable to access '\w+:\/\/|RPC failed|Connection (?:closed|reset|timed out|to \S+ closed)|closed by remote host|not responding|Broken pipe|exchange_identification|mux_client/,
     "unreachable",
   ],
 ]
@@ -39,17 +52,25 @@ export class SshDenial extends StorageError {
   }
 }
 
-/** @param secrets are removed from the error. */
+/**
+ * For a fetch or a push. Output that isn't known to come from the host doesn't blame it.
+ *
+ * @param secrets are removed from the error.
+ */
 export function gitError({ stderr, stdout }: GitResult, secrets: readonly string[]): StorageError {
-  const lines = `${stderr}\n${String(stdout)}`
+  const output = `${stderr}\n${String(stdout)}`
+  if (output.trim() === "") return new StorageError("git_failed", "it has printed no reason")
+  const lines = output
     .split(/[\r\n]/)
     // `git push --porcelain` prints a flag and the refs before the reason.
     .map((line) => line.replace(/^(?:remote:|!\t\S+\t)/, "").trim())
     .filter((line) => !NOISE.test(line))
-  const text = lines.join("\n")
+    .slice(-SEARCHED.lines)
+  const text = lines.map((line) => line.slice(0, SEARCHED.lineLength)).join("\n")
   if (RATE_LIMIT.test(text)) return new RateLimitError(storageWords(lines, secrets))
   if (text === "") return new StorageError("unreachable", "the connection was closed")
-  const [pattern, problem = "refused"] = PROBLEMS.find(([one]) => one.test(text)) ?? []
+  const [pattern, problem = FROM_HOST.test(output) ? "refused" : "git_failed"] =
+    PROBLEMS.find(([one]) => one.test(text)) ?? []
   // ssh prints a long warning before that line. A host explains itself before git's own line.
   const cause = problem === "unknown_host" ? lines.filter((line) => pattern?.test(line)) : lines
   const detail = storageWords(cause.slice(-LINES_MAX), secrets)

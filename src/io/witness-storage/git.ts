@@ -102,5 +102,5 @@ function commitOf(bytes: Uint8Array): Buffer {
 /** Returns the output of a local command. @throws StorageError if it has failed. */
 function textOf({ isOk, stderr, stdout }: GitResult): string {
   if (isOk) return String(stdout).trim()
-  throw new StorageError("unreachable", storageWords(stderr.split("\n")) || "git has failed")
+  throw new StorageError("git_failed", storageWords(stderr.split("\n")) || undefined)
 }

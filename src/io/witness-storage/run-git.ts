@@ -2,6 +2,7 @@
 
 import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
+import { join } from "node:path"
 
 import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
@@ -27,11 +28,23 @@ const NO_PROMPTS = {
   GIT_ASKPASS: "",
   GCM_INTERACTIVE: "never",
   SSH_ASKPASS: "false",
-  SSH_ASKPASS_REQUIRE: "never",
+  // On Windows, ssh always has a console. This also reaches an ssh that another program starts.
+  SSH_ASKPASS_REQUIRE: process.platform === "win32" ? "force" : "never",
 }
 const OUTPUT_BYTES_MAX = 2 * OBJECT_BYTES_MAX
 
 export const GIT_TIMEOUT = "git didn't finish in time"
+
+/** An AppImage's launcher names the application's own libraries, which don't fit the system's git. */
+function withoutBundledLibraries({
+  APPDIR,
+  LD_LIBRARY_PATH,
+}: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  if (!APPDIR || LD_LIBRARY_PATH === undefined) return {}
+  const isBundled = (folder: string): boolean => join(folder, "/").startsWith(join(APPDIR, "/"))
+  const kept = LD_LIBRARY_PATH.split(":").filter((folder) => folder !== "" && !isBundled(folder))
+  return { LD_LIBRARY_PATH: kept.join(":") }
+}
 
 /**
  * A git that prints too much is ended, and counts as failed.
@@ -46,6 +59,7 @@ export function runGit(
   const inherited = Object.entries(given).filter(([name]) => !REPOSITORY_VARIABLES.test(name))
   const env = {
     ...Object.fromEntries(inherited),
+    ...withoutBundledLibraries(given),
     ...NO_PROMPTS,
     GIT_DIR: repository,
     GIT_ALLOW_PROTOCOL: "file:ssh:https",
@@ -70,7 +84,7 @@ export function runGit(
       reject(
         new StorageError(
           // A missing working directory has the same code as a missing program.
-          errorCodeOrNull(error) === "ENOENT" && existsSync(repository) ? "no_git" : "unreachable",
+          errorCodeOrNull(error) === "ENOENT" && existsSync(repository) ? "no_git" : "git_failed",
           error.message,
         ),
       ),

@@ -4,19 +4,22 @@ import { lstat, mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
+import { errorCodeOrNull } from "../../core/base/errors.ts"
+import { StorageError } from "../../core/ports/witness-storage.ts"
+
 export const SCRATCH_PREFIX = "quorate-git-scratch-"
 /** Far longer than the deadline of a call. */
 const ABANDONED_MS = 3_600_000
 
 /** Each call has its own repository, so nothing piles up, and a killed git blocks no later one. */
 export async function inScratchRepository<T>(work: (path: string) => Promise<T>): Promise<T> {
-  const path = await mkdtemp(join(tmpdir(), SCRATCH_PREFIX))
+  const path = await mkdtemp(join(tmpdir(), SCRATCH_PREFIX)).catch(failHere)
   try {
     await Promise.all([
       mkdir(join(path, "objects", "pack"), { recursive: true }),
       mkdir(join(path, "refs")),
       writeFile(join(path, "HEAD"), "ref: refs/heads/main\n"),
-    ])
+    ]).catch(failHere)
     return await work(path)
   } finally {
     await remove(path)
@@ -38,6 +41,11 @@ export async function removeAbandonedRepositories(): Promise<void> {
     if (!found?.isDirectory() || found.uid !== (process.geteuid?.() ?? found.uid)) continue
     if (Date.now() - found.mtimeMs > ABANDONED_MS) await remove(path)
   }
+}
+
+function failHere(error: unknown): never {
+  const detail = `the temporary folder can't be written: ${errorCodeOrNull(error) ?? "no reason"}`
+  throw new StorageError("failed_here", detail)
 }
 
 function remove(path: string): Promise<void> {

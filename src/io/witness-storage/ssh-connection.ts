@@ -19,7 +19,8 @@ import { SCRATCH_PREFIX } from "./scratch-repository.ts"
 /** How long the connection stays open after a call, in seconds. */
 const PERSIST_S = 5
 /** The first word of a command that starts OpenSSH. git recognizes it by that name too. */
-const OPENSSH = /^\s*(?:(?:[^\s'"=]*\/)?ssh|'(?:[^']*\/)?ssh'|"(?:[^"]*\/)?ssh")(?=\s|$)/
+const OPENSSH =
+  /^\s*(?:(?:[^\s'"=]*[/\\])?ssh(?:\.exe)?|'(?:[^']*[/\\])?ssh(?:\.exe)?'|"(?:[^"]*[/\\])?ssh(?:\.exe)?")(?=\s|$)/
 /** An option with which the user's command chooses a shared connection itself. */
 const OWN_SOCKET = /ControlPath/i
 /**
@@ -37,8 +38,8 @@ export class SshConnection {
   #needsUserConnection = false
 
   /**
-   * Makes one call. The user's own SSH command keeps its options. If it doesn't start OpenSSH, or
-   * names a `ControlPath`, it stays as it is.
+   * Makes one call. The user's own SSH command keeps its options. If it doesn't start OpenSSH, it
+   * stays as it is. If it names a `ControlPath`, it keeps that connection.
    *
    * @param configured git's setting `core.sshCommand`, or an empty string.
    * @param call gets the environment for git.
@@ -48,11 +49,14 @@ export class SshConnection {
     configured: string,
     call: (env: NodeJS.ProcessEnv) => Promise<T>,
   ): Promise<T> {
-    // OpenSSH for Windows can't share a connection.
-    if (process.platform === "win32") return call(env)
     // The order is git's own.
-    const command = env["GIT_SSH_COMMAND"] || configured || shellWord(env["GIT_SSH"] || "ssh")
-    if (!OPENSSH.test(command) || OWN_SOCKET.test(command)) return call(env).catch(mentionSharing)
+    const given = env["GIT_SSH_COMMAND"] || configured || shellWord(env["GIT_SSH"] || "ssh")
+    // Nobody would see a question for a passphrase or about the host's key.
+    const command = withOptions(given, "-o BatchMode=yes")
+    const unshared = OPENSSH.test(given) ? { ...env, GIT_SSH_COMMAND: command } : env
+    // OpenSSH for Windows can't share a connection.
+    if (process.platform === "win32") return call(unshared)
+    if (!OPENSSH.test(given) || OWN_SOCKET.test(given)) return call(unshared).catch(mentionSharing)
     const withOwn = (): Promise<T> => this.#callWithOwnConnection(env, command, call)
     const withUsers = async (): Promise<T> => {
       this.#needsUserConnection = false
@@ -74,8 +78,7 @@ export class SshConnection {
   ): Promise<T> {
     if (Math.abs(Date.now() - this.#usedAtMs) >= 1_000 * PERSIST_S) this.abandon()
     try {
-      // Of two values for an option, ssh takes the first.
-      const shared = command.replace(OPENSSH, (program) => `${program} ${this.#options()}`)
+      const shared = withOptions(command, this.#options())
       const result = await call({ ...env, GIT_SSH_COMMAND: shared })
       this.#usedAtMs = Date.now()
       if (!this.#hasSocket) this.abandon()
@@ -113,12 +116,17 @@ export class SshConnection {
   }
 }
 
+/** The options come before the user's, because of two values for an option, ssh takes the first. */
+function withOptions(command: string, options: string): string {
+  return command.replace(OPENSSH, (program) => `${program} ${options}`)
+}
+
 /**
  * Returns a command that runs only if the user's shared connection is open. So it presents no key a
  * second time. git runs it in a shell, and appends `"$@"`.
  */
 function onlyIfConnected(command: string): string {
-  const check = command.replace(OPENSSH, (program) => `${program} -O check`)
+  const check = withOptions(command, "-O check")
   const deny = "echo 'Permission denied (no shared connection).' >&2; exit 255"
   return `${check} "$@" </dev/null >/dev/null 2>&1 || { ${deny}; }; ${command}`
 }

@@ -20,6 +20,12 @@ export function storageWords(
     .filter(Boolean)
     .slice(0, LENGTH_MAX)
     // A rule in the user's configuration of git may have added credentials to the URL.
-    .map((word) => word.slice(0, 4_096).replace(/\/\/.*@/, "//"))
+    .map((word) => withoutCredentials(word))
   return sanitizeLine(words.join(" ")).slice(0, LENGTH_MAX)
+}
+
+function withoutCredentials(word: string): string {
+  const [from, to] = [word.indexOf("//"), word.lastIndexOf("@")]
+  const rest = from === -1 || to < from ? word : `${word.slice(0, from)}//${word.slice(to + 1)}`
+  return rest.slice(0, LENGTH_MAX)
 }

@@ -8,6 +8,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { isWitnessUrl } from "../../../src/io/wire/options/witness-url.ts"
 import { verifyCompareAndSwap } from "../../../src/io/witness-storage/check-swap.ts"
+import { gitError } from "../../../src/io/witness-storage/git-error.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { runGit } from "../../../src/io/witness-storage/run-git.ts"
 import { inScratchRepository } from "../../../src/io/witness-storage/scratch-repository.ts"
@@ -93,6 +94,11 @@ describe("git", () => {
     ["ERROR: Your SSH key has expired.", "denied"],
     ["ERROR: The project you were looking for could not be found.", "not_found"],
     ["ERROR: This repository is archived.", "refused"],
+    ["Gitea: Deploy Key: 1:laptop is not authorized to write to ada/private.", "denied"],
+    ["xcrun: error: invalid active developer path (/Library/Developer)", "no_git"],
+    ["ssh: error while loading shared libraries: libcrypto.so.3", "git_failed"],
+    ["Bad owner or permissions on .ssh/config", "git_failed"],
+    ["sh: 1: proxy: Permission denied", "git_failed"],
   ])("%s is %s, and never a missing object", async ([message, problem]) => {
     stubSsh(`echo '${message}' >&2; exit 255`)
     const read = gitStorage("git@localhost:private.git", "object", never).read()
@@ -129,7 +135,36 @@ describe("git", () => {
 
   test("a removed temporary repository isn't reported as a missing git", async () => {
     const run = runGit(join(directory(), "removed"), ["version"], { signal: never() })
-    await expect(run).rejects.toMatchObject({ problem: "unreachable" })
+    await expect(run).rejects.toMatchObject({ problem: "git_failed" })
+  })
+
+  test("a failure of this machine isn't blamed on the storage", async () => {
+    const [path, settings] = [repository(), join(directory(), "settings")]
+    const read = () => gitStorage(path, "object", never).read()
+    writeFileSync(settings, "[broken")
+    vi.stubEnv("GIT_CONFIG_GLOBAL", settings)
+    await expect(read()).rejects.toMatchObject({
+      problem: "git_failed",
+      detail: expect.stringContaining("bad config"),
+    })
+    for (const name of ["TMPDIR", "TEMP"]) vi.stubEnv(name, settings)
+    await expect(read()).rejects.toMatchObject({ problem: "failed_here" })
+  })
+
+  test.runIf(isPosix)("ssh gets no libraries of an AppImage, and may not prompt", async () => {
+    const ssh = join(directory(), "ssh.exe")
+    writeFileSync(ssh, '#!/bin/sh\necho "$LD_LIBRARY_PATH $*" >&2; exit 1', { mode: 0o700 })
+    const LD_LIBRARY_PATH = "/mnt/app/usr/lib:/mnt/app2:/mnt/app:"
+    const env = { ...process.env, APPDIR: "/mnt/app/", LD_LIBRARY_PATH, GIT_SSH_COMMAND: ssh }
+    const read = gitStorage("git@localhost:private.git", "object", never, { env }).read()
+    await expect(read).rejects.toThrow(/^\/mnt\/app2 .*-o BatchMode=yes /)
+  })
+
+  // With quadratic time, this would exceed the test's timeout.
+  test.for(["repository ", "project "])("two megabytes of %j are read at once", (word) => {
+    const stderr = word.repeat(2_000_000 / word.length)
+    const error = gitError({ isOk: false, stderr, stdout: Buffer.alloc(0) }, [])
+    expect(error.problem).toBe("git_failed")
   })
 
   test("without git, the error says so", async () => {

@@ -58,9 +58,10 @@ function waitsFor(status: ClusterStatus): Reason | null {
   const refreshing = members.find(({ id }) => id === holder)
   // A restored device holds the lock only as a precaution, and has sent nothing.
   if (refreshing === undefined || cause === "restored") return null
-  if (!refreshing.connected)
+  // With a storage witness, a device that refreshes needn't be connected.
+  if (!refreshing.connected && (cause === "holder_away" || status.inDoubtSince != null))
     return {
-      text: `waiting for ${quote(refreshing.name)}, which went to sleep or offline during a refresh`,
+      text: `waiting for ${quote(refreshing.name)}, which hasn't finished its refresh. It may be asleep or offline`,
     }
   if (!refreshing.self)
     return { text: `waiting for ${quote(refreshing.name)}, which is refreshing the token` }

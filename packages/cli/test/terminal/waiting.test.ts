@@ -8,6 +8,7 @@ import type { ClusterStatus } from "../../../../src/session/types.ts"
 
 const member = (name: string, more: object = {}) => ({ id: name, name, connected: true, ...more })
 const DESK = member("desk", { self: true })
+const APART = [DESK, member("laptop", { connected: false })]
 const WELL = {
   stage: "refreshing",
   cause: null,
@@ -39,6 +40,16 @@ test.each([
     "another device's refresh",
     { holder: "laptop" },
     'waiting for "laptop", which is refreshing the token',
+  ],
+  [
+    "a refresh that it knows of only through the storage",
+    { holder: "laptop", members: APART },
+    'waiting for "laptop", which is refreshing the token',
+  ],
+  [
+    "such a refresh that takes too long",
+    { cause: "holder_away", holder: "laptop", members: APART },
+    `waiting for "laptop", which hasn't finished its refresh. It may be asleep or offline`,
   ],
   [
     "the answer to a refresh that was probably lost",

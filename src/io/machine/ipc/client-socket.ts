@@ -54,8 +54,8 @@ export interface IpcLink {
   /** The primary process's view when it welcomed this IPC client. */
   readonly view: PrimaryView
   /**
-   * When the oldest unanswered request began to wait, by `performance.now()`. Null if none is
-   * waiting.
+   * When the oldest unanswered `look` began to wait, by `performance.now()`. Null if none is
+   * waiting. Other calls may take long although the primary process is well.
    */
   readonly waitingSinceMs: number | null
   /** True if the primary process has gone. This can happen before events are attached. */
@@ -130,6 +130,7 @@ export async function connectToPrimary(
 }
 
 interface Request {
+  readonly isLook: boolean
   readonly sinceMs: number
   readonly settle: (result: CallResult) => void
   readonly fail: (error: QuorateError) => void
@@ -179,8 +180,7 @@ class Link implements IpcLink {
 
   get waitingSinceMs(): number | null {
     // The requests are in the order of their IDs, so the first one is the oldest.
-    const [oldest] = this.#requests.values()
-    return oldest?.sinceMs ?? null
+    return [...this.#requests.values()].find(({ isLook }) => isLook)?.sinceMs ?? null
   }
 
   attach(handlers: IpcClientHandlers): void {
@@ -210,7 +210,12 @@ class Link implements IpcLink {
       const fail = (error: QuorateError): void => (finish(), reject(error))
       const deadline = setTimeout(() => fail(primaryDidNotAnswer(timeoutMs)), timeoutMs).unref()
       const settle = (result: CallResult): void => (finish(), resolve(result))
-      this.#requests.set(id, { sinceMs: performance.now(), settle, fail })
+      this.#requests.set(id, {
+        isLook: call.type === "look",
+        sinceMs: performance.now(),
+        settle,
+        fail,
+      })
       try {
         this.#send({ type: "request", id, call })
       } catch (error) {

@@ -249,7 +249,11 @@ test("an IPC client's request that times out does not end the connection", async
   member.stuck = true
 
   const slow = link.call({ type: "logout" }, 50)
+  // Only the request for the status shows whether the primary process responds.
+  expect(link.waitingSinceMs).toBe(null)
+  const look = link.call({ type: "look" }, 1_000)
   expect(link.waitingSinceMs).not.toBe(null)
+  await Promise.all([look, slow.catch(() => {})])
 
   await expect(slow).rejects.toMatchObject({ code: "TIMEOUT", kind: "retryable" })
   expect(link.waitingSinceMs).toBe(null)
