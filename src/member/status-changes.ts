@@ -5,12 +5,13 @@
 
 import { BAD_NEWS_AFTER_MS, isBadNews } from "../core/status/bad-news.ts"
 import {
+  type CallerWait,
   deriveStage,
   type Stage,
   type DerivedStage,
   type StageView,
 } from "../core/status/status.ts"
-import { type CallerWait, WaitingCallers } from "../core/status/waiting-callers.ts"
+import { WaitingCallers } from "./waiting-callers.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Demand, LockNumber } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"

@@ -15,7 +15,7 @@ import {
   targetRejectionReason,
   tokenFor,
 } from "../core/ports/coordinator.ts"
-import { REMINDER_MS } from "../core/status/waiting-callers.ts"
+import { REMINDER_MS } from "../member/waiting-callers.ts"
 import { raceWithAbort } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
 import { targetRefused, targetUnknown } from "./token-errors.ts"

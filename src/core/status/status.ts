@@ -18,7 +18,6 @@ import { possibleTokenSenders } from "../refresh/state/members.ts"
 import { awaitsLogin } from "../refresh/state/recover.ts"
 import { isBadNews } from "./bad-news.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
-import type { CallerWait } from "./waiting-callers.ts"
 import {
   type ClusterState,
   expiresAtMs,
@@ -35,6 +34,13 @@ export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogi
  * to explain.
  */
 export type StageCause = string | null
+
+/** The time in which callers can't use the token. See `member/waiting-callers.ts`. */
+export interface CallerWait {
+  readonly sinceMs: number
+  /** When the wait ends unless a caller demands a token again. */
+  readonly untilMs: number
+}
 
 export interface StageView {
   readonly state: ClusterState

@@ -4,26 +4,20 @@
  * stops waiting, which may be in another process.
  */
 
-import { keyOfTarget } from "../oauth/targets.ts"
+import { keyOfTarget } from "../core/oauth/targets.ts"
 import {
   type CurrentToken,
   isTargetOfLogin,
   targetRejectionReason,
   tokenFor,
-} from "../ports/coordinator.ts"
-import { type Demand, isOlder } from "../refresh/types.ts"
+} from "../core/ports/coordinator.ts"
+import { type Demand, isOlder } from "../core/refresh/types.ts"
+import type { CallerWait } from "../core/status/status.ts"
 
 /** A caller that still waits repeats its demand at this interval, in ms. */
 export const REMINDER_MS = 12_000
 /** Without a reminder for this long, in ms, no caller waits any more. */
 const FORGET_MS = REMINDER_MS + 4_000
-
-/** On the clock of whoever asks. */
-export interface CallerWait {
-  readonly sinceMs: number
-  /** When the wait ends unless a caller demands a token again. */
-  readonly untilMs: number
-}
 
 interface OpenWait extends CallerWait {
   readonly demand: Demand
