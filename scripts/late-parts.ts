@@ -63,6 +63,7 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "session-gateway": "packages/remote/src/gateway/open.ts",
   "session-invite-invite": "src/session/invite/invite.ts",
   "session-invite-join": "src/session/invite/join.ts",
+  "session-invite-open-with-ticket": "src/session/invite/open-with-ticket.ts",
   "session-invite-prepare-join": "src/session/invite/prepare-join.ts",
   "session-login-log-in": "src/session/login/log-in.ts",
   "session-other-tool": "packages/remote/src/follow/open.ts",

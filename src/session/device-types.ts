@@ -83,7 +83,7 @@ export interface InviteOptions {
 }
 
 export interface JoinClusterOptions {
-  /** The directory of a profile that has no cluster yet. */
+  /** The directory of a profile that is new, was never used, or has left its cluster. */
   readonly profile: string
   /** The ticket or code that `invite` returned on the other device. */
   readonly ticket: string
@@ -136,7 +136,8 @@ export interface OpenInvitation {
   readonly ended: Promise<InvitationEnd>
   /**
    * Waits for `ended`, and then up to 10 s until the new device has opened its session and received
-   * the login. Await this before `close()`, because this member may be its only source.
+   * the login. With a storage witness, it then waits up to 30 s until all three vote. Await this
+   * before `close()`, because the new device may need this member for both.
    */
   completed(): Promise<InvitationEnd>
   /** Withdraws the invitation, so that no device can join with it. */

@@ -68,7 +68,7 @@ import type {
   Token,
 } from "./types.ts"
 import { waitUntilCaughtUp } from "./wait-for-status.ts"
-import { waitForWitness } from "./witness-setup.ts"
+import { waitForFirstVotes, waitForWitness } from "./witness-setup.ts"
 
 export interface SessionDependencies {
   readonly coordinator: Coordinator
@@ -358,9 +358,12 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   async #completed({ ended }: ServedInvitation): Promise<InvitationEnd> {
     const end = await ended
-    // The wait fails only if the session is closed.
-    if (end.type === "joined")
-      await waitUntilCaughtUp(this, end.joiner, this.#closing.signal).catch(() => {})
+    if (end.type !== "joined") return end
+    const { signal } = this.#closing
+    await waitUntilCaughtUp(this, end.joiner, signal)
+      .then(() => waitForFirstVotes(this, signal))
+      // The waits fail only if the session is closed.
+      .catch(() => {})
     return end
   }
 

@@ -11,7 +11,7 @@ import type { ClusterStatus, Joiner, Session } from "./types.ts"
 
 const LOOK_MS = 20
 /** How long the new device may take to get the whole log. This process may be its only source. */
-const CATCHING_UP_MS = 10_000
+export const CATCHING_UP_MS = 10_000
 /**
  * How long to keep running after the new device has connected, in ms. The device still needs the
  * key to the login, which follows the log within milliseconds.

@@ -4,10 +4,35 @@ import { QuorateError } from "../core/base/errors.ts"
 import { isStorageWitness } from "../core/refresh/state/member-id.ts"
 import { advise, hasVotingStorage } from "../core/status/advice.ts"
 import type { ClusterStatus, Session } from "./types.ts"
-import { waitUntil } from "./wait-for-status.ts"
+import { isAnotherConnected, waitUntil } from "./wait-for-status.ts"
 
 /** The admission and the changes of the voters take several writes to the storage, in ms. */
 const SETUP_MS = 60_000
+/** The same after a join, when the storage has usually been checked and admitted. */
+const FIRST_VOTES_MS = 30_000
+/** The object is encrypted for a new device only from the next write on. */
+const PASSING_STATES: readonly (string | undefined)[] = ["ok", "pending", "unreadable"]
+
+/**
+ * After the second device has joined, waits until both and the storage vote, for as long as that
+ * can happen without the user. The status's advice then says what is missing.
+ *
+ * @throws the signal's reason.
+ */
+export async function waitForFirstVotes(
+  session: Pick<Session, "status">,
+  signal: AbortSignal,
+): Promise<void> {
+  await waitUntil(session, signal, FIRST_VOTES_MS, (status) => !areVotesComing(status))
+}
+
+export function areVotesComing(status: ClusterStatus): boolean {
+  const { members, storageWitness } = status
+  if (storageWitness === "ok" && hasVotingStorage(status)) return false
+  const devices = members.filter(({ id }) => !isStorageWitness(id))
+  const isPair = devices.length === 2 && devices.every(({ capability }) => capability === "full")
+  return isPair && isAnotherConnected(status) && PASSING_STATES.includes(storageWitness)
+}
 
 /**
  * Waits for the three voters, unless the user has to do something on another device first.

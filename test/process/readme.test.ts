@@ -48,8 +48,9 @@ test("the README's program pairs two devices, and each then works while the othe
     .replace("my-app", as.clientId)
     .replace("git@example.com:me/quorate.git", storage)
   const [first, second] = [device(program), device(program)]
-  const failsInOneLine = { code: 1, stderr: expect.stringMatching(/^\w*Error: .+\n$/) }
-  await expect(second.run(["join"])).rejects.toMatchObject(failsInOneLine)
+  const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
+  await expect(second.run([], "typo")).rejects.toMatchObject(failsWith("this isn't a ticket"))
+  expect(program.trim().split("\n").length).toBeLessThanOrEqual(20)
 
   const inviting = first.run(["invite"])
   const ticket = await new Promise<string>((resolve, reject) => {
@@ -58,9 +59,10 @@ test("the README's program pairs two devices, and each then works while the othe
     })
     inviting.then(({ stdout }) => reject(new Error(stdout)), reject)
   })
-  expect(await second.run(["join"], ticket)).toMatchObject({ stdout: "200\n" })
+  expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
   expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/\n200\n$/) })
 
+  expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
   for (const { profile, run } of [second, first]) {
     expect(await run()).toEqual({ stdout: "200\n", stderr: "" })
     const alone = await open({ profile })
@@ -72,5 +74,5 @@ test("the README's program pairs two devices, and each then works while the othe
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
 
   await as.setOffline(true)
-  await expect(first.run()).rejects.toMatchObject(failsInOneLine)
+  await expect(first.run()).rejects.toMatchObject(failsWith("fetch failed"))
 })

@@ -49,5 +49,8 @@ export function rewriteHintForCli(hint: string): string {
       "run `quorate reset`",
     )
     .replace("set `cluster.mdns` on each", "run `quorate up` on each at the same time")
-    .replace("device, with a new profile", "device (`quorate invite`), then run `quorate up` here")
+    .replace(
+      "device, and join with that ticket",
+      "device (`quorate invite`), then run `quorate up` here",
+    )
 }

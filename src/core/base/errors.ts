@@ -80,6 +80,8 @@ export interface QuorateErrorOptions extends ErrorOptions {
   readonly hint?: string | undefined
   /** The `cause` of the status that led to this error. */
   readonly statusCause?: string | undefined
+  /** See {@link QuorateError.problem}. */
+  readonly problem?: string | undefined
 }
 
 /**
@@ -97,6 +99,11 @@ export class QuorateError extends Error {
   readonly hint: string | undefined
   /** Why no token was available, as in `status().cause`: for example, `no_quorum`. */
   declare readonly statusCause?: string
+  /**
+   * What went wrong in a setup call, where `code` covers several cases. For example `has_login`, or
+   * a value of `status().storageWitness` such as `not_found`.
+   */
+  declare readonly problem?: string
   /** The API's 401 response, if `session.fetch` could not get a new token after it. */
   declare readonly response?: FetchResponse
 
@@ -112,6 +119,7 @@ export class QuorateError extends Error {
     this.kind = kind
     this.hint = options.hint
     if (options.statusCause !== undefined) this.statusCause = options.statusCause
+    if (options.problem !== undefined) this.problem = options.problem
     Object.defineProperty(this, BRAND, { value: true })
   }
 }
@@ -122,8 +130,8 @@ export function withErrorMessage(
   message: string,
   hint?: string,
 ): QuorateError {
-  const { code, kind, statusCause } = error
-  return new QuorateError(code, kind, message, { cause: error, hint, statusCause })
+  const { code, kind, problem, statusCause } = error
+  return new QuorateError(code, kind, message, { cause: error, hint, problem, statusCause })
 }
 
 type MakeError = (code: ErrorCode, message: string, hint?: string) => QuorateError
@@ -153,7 +161,7 @@ export function deviceRemovedError(): QuorateError {
   const message =
     "this device was removed: it no longer belongs to the devices that share the login"
   return new QuorateError("NOT_A_MEMBER", "refused", message, {
-    hint: "invite it again from another device, with a new profile",
+    hint: "invite it again from another device, and join with that ticket",
     statusCause: "removed",
   })
 }

@@ -118,7 +118,7 @@ export const EN = {
     login_ended: "Log in.",
     stuck: "Log in.",
     login_awaited: "Log in.",
-    removed: "Invite it again from another device, with a new profile.",
+    removed: "Invite it again from another device.",
     restored: "Open another device of this login, so that the two connect once.",
     false_state: "Find out which program it runs, or remove it.",
     no_quorum: "Open another device of this login, or check the network.",

@@ -106,7 +106,7 @@ export const ZH_HANS: typeof EN = {
     login_ended: "请登录。",
     stuck: "请登录。",
     login_awaited: "请登录。",
-    removed: "请在另一台设备上重新邀请它，并使用新的配置目录。",
+    removed: "请在另一台设备上重新邀请它。",
     restored: "请打开使用此登录的另一台设备，让两者连接一次。",
     false_state: "请检查该设备运行的程序，或将其移除。",
     no_quorum: "请打开使用此登录的另一台设备，或检查网络。",

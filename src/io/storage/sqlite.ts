@@ -73,6 +73,11 @@ const FORMAT: StoreFormat = {
  */
 const ERASE_AFTER_MS = 500
 
+export interface SqliteStorage extends Storage {
+  /** Deletes the Raft state and all blobs, and writes these blobs, in one step. */
+  startOver(blobs: ReadonlyMap<BlobName, Uint8Array>): void
+}
+
 /**
  * Opens `state.db` for the primary process, and makes it if it is missing. Every earlier handle
  * stops working.
@@ -84,7 +89,7 @@ const ERASE_AFTER_MS = 500
  * @throws QuorateError `STORE_FOREIGN` or `STORE_UNUSABLE` that names the file. The file was not
  *   changed then.
  */
-export function sqliteStorage(path: string): Storage {
+export function sqliteStorage(path: string): SqliteStorage {
   const file = openStoreFile(path, FORMAT)
   const fence = fenceOff(file)
   let isErased = true
@@ -132,6 +137,13 @@ export function sqliteStorage(path: string): Storage {
         if (admission !== null) putBlob(db, "admission", admission)
       }, true)
     },
+    startOver: (blobs) =>
+      write((db) => {
+        for (const table of ["hard", "snapshot", "log"]) db.prepare(`DELETE FROM ${table}`).run()
+        // That blob describes the file, and not the member.
+        db.prepare("DELETE FROM blob WHERE name <> 'programs'").run()
+        for (const [name, bytes] of blobs) putBlob(db, name, bytes)
+      }, true),
     readBlob: (name) => file.read((db) => blobOf(db, name)),
     writeBlob: (name, bytes) => {
       write((db) => putBlob(db, name, bytes))

@@ -1,33 +1,92 @@
 /**
- * Implements `joinCluster`: a new profile becomes a member of the cluster that the ticket comes
- * from. A profile that already has a cluster is rejected before anything is sent. Until the device
- * is admitted, only its own keys are written.
+ * Implements `joinCluster`: a profile becomes a member of the cluster that the ticket comes from. A
+ * profile that has something to lose is rejected before anything is sent. Until the device is
+ * admitted, only its own keys are written.
  */
 
+import { createHash } from "node:crypto"
+import { resolve } from "node:path"
+
+import { equalBytes } from "../../core/base/bytes.ts"
+import { isQuorateError, tryOrNull } from "../../core/base/errors.ts"
 import { fingerprint } from "../../io/crypto/member-key.ts"
-import { looksLikeCode } from "../../io/crypto/short-code.ts"
+import { looksLikeCode, parseCode } from "../../io/crypto/short-code.ts"
 import { parseTicket } from "../../io/crypto/ticket.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
+import { sqliteView } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Applicant } from "../../io/wire/pairing.ts"
 import { checkProfileOption } from "../check-options.ts"
-import { keepAliveDuring } from "../keep-alive.ts"
+import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
+import { whyCannotJoin } from "../profile/joinable.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { JoinClusterOptions, Joined } from "../types.ts"
 import { prepareJoin } from "./prepare-join.ts"
 import { fetchTicketForCode } from "./short-code.ts"
 import { joinWithTicket } from "./ticket-client.ts"
 
-/** See `session/open.ts`. */
+/** This process's attempt for each profile. */
+const attempts = new Map<string, Promise<Joined>>()
+
+/** See `session/open.ts`. After a double click, the second call waits for the first. */
 export async function joinCluster(options: JoinClusterOptions): Promise<Joined> {
+  const { signal } = options
+  const path = resolve(checkProfileOption(options))
+  for (let first = attempts.get(path); first !== undefined; first = attempts.get(path)) {
+    const ended = first.catch(() => null)
+    const joined = await (signal === undefined ? ended : raceWithAbort(ended, signal))
+    if (joined !== null && hasJoinedWith(options)) return joined
+  }
+  const attempt = join(options).finally(() => attempts.delete(path))
+  attempts.set(path, attempt)
+  return attempt
+}
+
+/**
+ * `joinCluster` with `ifNeeded`. Applications call it at each start with whatever ticket they have,
+ * so an unusable one is no error for a profile that can be opened.
+ */
+export async function joinIfNeeded(options: JoinClusterOptions): Promise<Joined | null> {
+  if (!hasCluster(options)) return joinCluster(options)
+  const isJoinable = whyCannotJoin(profileDirectory(options.profile)) === null
+  if (!isJoinable || !mayBeUsable(options.ticket) || hasJoinedWith(options)) return null
+  try {
+    return await joinCluster(options)
+  } catch (error) {
+    const code = isQuorateError(error) ? error.code : null
+    if (code === "BAD_TICKET" || code === "ALREADY_INITIALIZED") return null
+    throw error
+  }
+}
+
+function mayBeUsable(ticket: string): boolean {
+  const check = (): boolean => looksLikeCode(ticket) || parseTicket(ticket).expiresAtMs > Date.now()
+  return tryOrNull(check) === true
+}
+
+/** True if this ticket or code has admitted the profile, even if it was removed since. */
+export function hasJoinedWith({ profile, ticket }: JoinClusterOptions): boolean {
+  const saved = sqliteView(profileDirectory(profile).stateDb).readBlob("ticket")
+  return saved !== null && equalBytes(saved, hashOf(ticket))
+}
+
+/** The same for every way to type it. @throws QuorateError `BAD_TICKET`. */
+function hashOf(ticket: string): Uint8Array {
+  const { secret } = looksLikeCode(ticket) ? parseCode(ticket) : parseTicket(ticket)
+  return createHash("sha256")
+    .update(`quorate joined with ${String(secret)}`)
+    .digest()
+}
+
+async function join(options: JoinClusterOptions): Promise<Joined> {
   const { signal, ticket: given, waiting, ...profile } = options
   const isCode = looksLikeCode(given)
   // Rejects a text that isn't a ticket before a directory is made for the profile.
   const direct = isCode ? null : parseTicket(given)
   // If the inviter dials this device, its members will do the same later, at the same port.
   const listen = profile.listen ?? listenFor(direct?.listen)
-  const joining = await prepareJoin({ ...profile, listen, signal })
+  const joining = await prepareJoin({ ...profile, listen, signal }, hashOf(given))
   try {
     const { identity } = joining
     const own = fingerprint(identity.memberKey)

@@ -5,17 +5,19 @@
  * messages. `join.ts` does it with a ticket.
  */
 
-import { type QuorateError, refusedError, usageError } from "../../core/base/errors.ts"
+import { invariant } from "../../core/base/assert.ts"
+import { refusedError } from "../../core/base/errors.ts"
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Capability } from "../../core/refresh/types.ts"
-import { openProfileDirectory } from "../../io/machine/profile.ts"
+import { openProfileDirectory, type ProfileDirectory } from "../../io/machine/profile.ts"
 import type { Newcomer } from "../../core/ports/commands.ts"
 import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
-import type { Storage } from "../../core/ports/storage.ts"
-import { sqliteStorage } from "../../io/storage/sqlite.ts"
+import type { BlobName } from "../../core/ports/storage.ts"
+import { type SqliteStorage, sqliteStorage } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
+import { hasLeft, whyCannotJoin } from "../profile/joinable.ts"
 import {
   hostLock,
   loadOrCreateIdentity,
@@ -23,13 +25,8 @@ import {
   listenFields,
   wantedSettings,
 } from "../profile/profile.ts"
-import {
-  hasRecord,
-  openOrCreateKey,
-  type ProfileRecord,
-  readRecord,
-  sealRecord,
-} from "../profile/settings.ts"
+import { openOrCreateKey, type ProfileRecord, sealRecord } from "../profile/settings.ts"
+import { deleteStandbyFiles } from "../standby/files.ts"
 
 export interface JoinOptions extends Pick<
   SessionOptions,
@@ -83,23 +80,28 @@ export interface Joining extends Closable {
 }
 
 /**
- * The first step. It can be repeated, because the profile keeps its identity.
+ * The first step. It can be repeated, because the profile keeps the identity that it joins with. A
+ * state that it already has stays as it is until the second step replaces it, in one write.
  *
- * @throws QuorateError `ALREADY_INITIALIZED` if the profile has a cluster; `HOST_BUSY`; kind
- *   `store`.
+ * @param ticketHash saved with the admission.
+ * @throws QuorateError `ALREADY_INITIALIZED` if something would be lost; `HOST_BUSY`; kind `store`.
  */
-export async function prepareJoin(options: JoinOptions): Promise<Joining> {
+export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array): Promise<Joining> {
   const { capability = "full", listen, ...rest } = options
   const settings = parseSessionOptions({ ...rest, cluster: { listen } })
   const directory = openProfileDirectory(settings.profile)
-  if (hasRecord(directory)) throw profileTaken(directory.path)
+  refuseUnlessJoinable(directory)
   const lock = hostLock(directory)
   try {
+    // Another process may have logged in before this one got the lock.
+    refuseUnlessJoinable(directory)
     const sealed = await openOrCreateKey(directory, settings)
+    // The old keys of a removed member may be stolen, or in use on a copy of this disk.
+    const identityBlob = hasLeft(directory) ? "next-identity" : "identity"
     const storage = sqliteStorage(directory.stateDb)
     try {
-      if (readRecord(storage, sealed) !== null) throw profileTaken(directory.path)
-      const identity = loadOrCreateIdentity(storage, sealed)
+      const identity = loadOrCreateIdentity(storage, sealed, identityBlob)
+      const opened = { directory, identity, identityBlob, sealed, storage, ticketHash } as const
       const { name, listen: requested } = wantedSettings(settings)
       const places = listenFields({ listen: requested }, LISTEN_ON_ALL_ADDRESSES)
       const newcomer = {
@@ -113,8 +115,7 @@ export async function prepareJoin(options: JoinOptions): Promise<Joining> {
         identity,
         newcomer,
         describe: () => withNewerFields(newcomer, identity),
-        complete: (admission) =>
-          writeProfile({ storage, sealed, identity }, { name, ...places }, admission),
+        complete: (admission) => writeProfile(opened, { name, ...places }, admission),
         [Symbol.dispose]: () => {
           storage.close()
           lock.close()
@@ -142,13 +143,17 @@ export async function withNewerFields<Told extends object>(
 const UNCALLABLE = /\/tcp\/0$|^\/ip4\/0\.0\.0\.0\/|^\/ip6\/::\//
 
 interface OpenedProfile {
-  readonly storage: Storage
+  readonly directory: ProfileDirectory
+  readonly storage: SqliteStorage
   readonly sealed: AtRestCipher
   readonly identity: Identity
+  /** The blob that has this identity until the profile has joined. */
+  readonly identityBlob: BlobName
+  readonly ticketHash: Uint8Array | undefined
 }
 
 function writeProfile(
-  { identity, sealed, storage }: OpenedProfile,
+  { directory, identity, identityBlob, sealed, storage, ticketHash }: OpenedProfile,
   chosen: Pick<ProfileRecord, "name" | "listen" | "isListenChosen">,
   admission: Uint8Array,
 ): void {
@@ -157,16 +162,22 @@ function writeProfile(
     const message = "this admission was issued to another profile"
     throw refusedError("NOT_A_MEMBER", message)
   }
-  storage.writeBlob("admission", admission)
-  // Write the record last, because a profile that has one counts as set up.
   const record = { version: 1, clusterId: founders.clusterId, ...chosen, provider: null } as const
-  storage.writeBlob("profile", sealRecord(record, sealed))
+  // A repeated call finds the identity under its final name.
+  const keys = storage.readBlob(identityBlob) ?? storage.readBlob("identity")
+  invariant(keys !== null, "the identity was saved before the profile applied")
+  const blobs = new Map<BlobName, Uint8Array>([
+    ["identity", keys],
+    ["admission", admission],
+    ["profile", sealRecord(record, sealed)],
+  ])
+  if (ticketHash !== undefined) blobs.set("ticket", ticketHash)
+  // A member that has left never uses its standby login again, but the old epoch would stay.
+  deleteStandbyFiles(directory.path)
+  storage.startOver(blobs)
 }
 
-function profileTaken(path: string): QuorateError {
-  return usageError(
-    "ALREADY_INITIALIZED",
-    `${path} already belongs to a cluster`,
-    "choose another `profile`; nothing was changed",
-  )
+function refuseUnlessJoinable(directory: ProfileDirectory): void {
+  const error = whyCannotJoin(directory)
+  if (error !== null) throw error
 }

@@ -86,11 +86,15 @@ export function savedProfile(directory: ProfileDirectory, atRest: AtRestCipher):
  *
  * @throws QuorateError `KEY_UNUSABLE`.
  */
-export function loadOrCreateIdentity(storage: Storage, sealed: AtRestCipher): Identity {
-  const blob = storage.readBlob("identity")
+export function loadOrCreateIdentity(
+  storage: Storage,
+  sealed: AtRestCipher,
+  name: "identity" | "next-identity" = "identity",
+): Identity {
+  const blob = storage.readBlob(name)
   if (blob !== null) return openIdentity(blob, sealed)
   const made = createIdentity(sealed)
-  storage.writeBlob("identity", made.sealed)
+  storage.writeBlob(name, made.sealed)
   return made.identity
 }
 

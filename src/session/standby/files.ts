@@ -9,7 +9,7 @@
  * All of them are encrypted with the key of the parent profile. Older releases ignore them.
  */
 
-import { existsSync, mkdirSync, readFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 import { tryOrNull } from "../../core/base/errors.ts"
@@ -36,6 +36,12 @@ export function parentProfile(path: string): string | null {
   const parent = dirname(dirname(path))
   const isStandby = isStandbyId(basename(path)) && basename(dirname(path)) === STANDBY_FOLDER
   return isStandby && existsSync(join(parent, BINDING_FILE)) ? parent : null
+}
+
+/** The binding goes first, because no standby login is used without it. */
+export function deleteStandbyFiles(profile: string): void {
+  for (const name of [BINDING_FILE, STANDBY_FOLDER])
+    rmSync(join(profile, name), { recursive: true, force: true })
 }
 
 export class StandbyFiles {

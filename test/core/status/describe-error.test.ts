@@ -78,7 +78,7 @@ describe("an error in words for people", () => {
       errorWith("NOT_A_MEMBER", "refused", "removed"),
       "This device was removed",
       "another device removed it, or another machine uses a copy of its files",
-      "Invite it again from another device, with a new profile.",
+      "Invite it again from another device.",
     ],
     [
       "a failed `fetch` has the words of its system error",

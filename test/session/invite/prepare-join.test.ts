@@ -5,8 +5,6 @@ import { cpSync } from "node:fs"
 import { expect, test, vi } from "vitest"
 
 import { openSession, prepareJoin, type Session } from "../../../src/index.ts"
-import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { moveUnusedStoreAside } from "../../../src/admin/unused-profile.ts"
 import { directory, loggedIn, open, server } from "../profiles.ts"
 
 /** Lets a new profile join and opens it. */
@@ -72,13 +70,9 @@ test("a profile that was set up before keeps its keys while it joins, because a 
   await unused.close()
   const keys: string[] = []
   for (let time = 0; time < 2; time += 1) {
-    const settle = moveUnusedStoreAside(openProfileDirectory(profile))
-    {
-      using joining = await prepareJoin({ profile, key: "file" })
-      keys.push(joining.newcomer.key)
-    }
-    // The response to the ticket was lost.
-    settle?.(false)
+    // The response to the ticket is lost.
+    using joining = await prepareJoin({ profile, key: "file" })
+    keys.push(joining.newcomer.key)
   }
 
   expect(keys).toEqual([1, 2].map(() => own?.id.split(".")[0]))

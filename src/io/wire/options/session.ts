@@ -81,10 +81,19 @@ export interface SessionOptions extends UserPromptOptions {
    */
   readonly profile: string
   /**
-   * The authorization server and the client. Required for a new profile. Afterwards, omit it or
-   * pass the same settings.
+   * The authorization server and the client. Required for a new profile without `ticket`.
+   * Afterwards, omit it or pass the same settings.
    */
   readonly provider?: ProviderOptions | undefined
+  /**
+   * A ticket or code from `invite` on another device. The profile joins that cluster if it can, as
+   * with `joinCluster`. `openSession` then also waits up to 10 s for the login, and up to 30 s until
+   * a storage witness votes. A profile in use ignores the ticket or code that it joined with, and
+   * any ticket of its own cluster. For another it throws `ALREADY_INITIALIZED`, and stays as it is.
+   *
+   * @defaultValue none, as with an empty string
+   */
+  readonly ticket?: string | undefined
   /**
    * The origins to which `session.fetch` may send the access token, such as
    * `https://api.example.com`. It rejects a request to any other origin with `USAGE`.
@@ -191,6 +200,7 @@ const path = z
 const options = z.strictObject({
   profile: path,
   provider: provider.optional(),
+  ticket: z.string().optional(),
   // Every process checks this itself, with `parseOrigins`.
   origins: z.unknown().optional(),
   cluster: z

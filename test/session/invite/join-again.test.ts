@@ -1,0 +1,209 @@
+// @module-tag long
+
+// Joining with a profile that was opened before. That replaces its state, so nothing may be lost.
+
+import { execFileSync } from "node:child_process"
+import { existsSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { joinCluster, type Session, type SessionOptions } from "../../../src/index.ts"
+import { machineLock } from "../../../src/io/machine/lock.ts"
+import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
+import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
+import { visit } from "../../process/cli/person.ts"
+import { directory, loggedIn, login, open, server } from "../profiles.ts"
+
+const listen = ["127.0.0.1:0"]
+const soon = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000 })
+const ownId = (session: Session) => session.status().members.find(({ self }) => self)?.id ?? ""
+const voters = (session: Session) => session.status().members.filter(({ role }) => role === "voter")
+
+async function home(more: SessionOptions["cluster"] = {}) {
+  const as = await server()
+  const cluster = { listen, ...more }
+  const { session: desk } = await loggedIn(as, { name: "desk", cluster })
+  const provider = { issuer: as.issuer, clientId: as.clientId }
+  const laptop = { profile: directory(), name: "laptop", provider, cluster }
+  const joinLaptop = (ticket: string, ifNeeded = false) =>
+    joinCluster({ profile: laptop.profile, key: "file", listen, ticket, ifNeeded })
+  return { as, desk, laptop, joinLaptop }
+}
+
+async function expectSameLogin(one: Session, other: Session): Promise<void> {
+  const { accessToken } = await one.getToken({ mode: "force" })
+  await soon(() => expect(other.peekToken().accessToken).toBe(accessToken))
+}
+
+/** A laptop that has refreshed, and has then left. */
+async function homeAfterLeaving() {
+  const made = await home()
+  const { ticket } = await made.desk.invite()
+  const session = await open({ ...made.laptop, ticket })
+  await session.getToken({ mode: "force" })
+  const oldId = ownId(session)
+  await session.leave()
+  await session.close()
+  return { ...made, oldId, oldTicket: ticket }
+}
+
+test("an application that was started once joins with its old key, and can keep passing the code", async () => {
+  const { as, desk, laptop } = await home()
+  await (await open(laptop)).close()
+  const key = readFileSync(join(laptop.profile, "key"))
+  const code = (await desk.invite({ code: true })).code ?? ""
+
+  await (await open({ ...laptop, ticket: code })).close()
+  const again = await open({ ...laptop, ticket: code.toLowerCase() })
+
+  await expectSameLogin(again, desk)
+  expect(readFileSync(join(laptop.profile, "key"))).toEqual(key)
+  expect(as.counters().tokensSentTwice).toBe(0)
+})
+
+test("a failed join leaves the profile as it was, and `ifNeeded` returns null for an unusable ticket", async () => {
+  const { as, desk, joinLaptop, laptop } = await home()
+  await (await open(laptop)).close()
+  const withdrawn = await desk.invite()
+  await withdrawn.withdraw()
+  const { ticket: declined } = await desk.invite({ confirm: () => false })
+
+  await expect(open({ ...laptop, ticket: declined })).rejects.toMatchObject({ code: "DECLINED" })
+  await expect(open({ ...laptop, ticket: "typo" })).rejects.toMatchObject({ code: "BAD_TICKET" })
+  for (const ticket of ["", withdrawn.ticket]) expect(await joinLaptop(ticket, true)).toBeNull()
+
+  // It still knows its provider.
+  const alone = await open({ profile: laptop.profile, ticket: "" })
+  await login(as, alone)
+  expect(await alone.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+})
+
+test("a profile with a login rejects another cluster's ticket without using it, and ignores its own", async () => {
+  const { as, desk, joinLaptop, laptop } = await home()
+  const own = await open(laptop)
+  await login(as, own)
+  const { ticket: ownTicket } = await own.invite()
+  await own.close()
+  const { code, ticket } = await desk.invite({ code: true })
+
+  for (const other of [ticket, code ?? ""]) {
+    const error = { code: "ALREADY_INITIALIZED", problem: "has_login" }
+    await expect(open({ ...laptop, ticket: other })).rejects.toMatchObject(error)
+  }
+  expect(await joinLaptop(ticket, true)).toBeNull()
+
+  const kept = await open({ ...laptop, ticket: ownTicket })
+  expect(await kept.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+  await expectSameLogin(await open({ ...laptop, profile: directory(), ticket }), desk)
+})
+
+test("a profile that is open elsewhere doesn't join, and invalid options don't use the ticket", async () => {
+  const { desk, joinLaptop, laptop } = await home()
+  const other = await open(laptop)
+  const { ticket } = await desk.invite()
+
+  await expect(joinLaptop(ticket, true)).rejects.toMatchObject({ code: "HOST_BUSY" })
+  await other.close()
+  for (const wrong of [{ idleLimitMs: -1 }, { origins: ["no origin"] }]) {
+    const opening = open({ ...laptop, ...wrong, ticket })
+    await expect(opening).rejects.toMatchObject({ code: "INVALID_OPTIONS" })
+  }
+
+  expect(desk.status().members).toHaveLength(1)
+  expect(await joinLaptop(ticket, true)).not.toBeNull()
+})
+
+test("a double click joins once", async () => {
+  const { desk, joinLaptop, laptop } = await home()
+  const code = (await desk.invite({ code: true })).code ?? ""
+
+  const [first, second, session] = await Promise.all([
+    joinLaptop(code),
+    joinLaptop(code),
+    open({ ...laptop, ticket: code }),
+  ])
+
+  expect(second).toEqual(first)
+  await expectSameLogin(session, desk)
+  expect(desk.status().members).toHaveLength(2)
+})
+
+test("a device that has left joins again under new keys, but not with its old ticket", async () => {
+  const { as, desk, laptop, oldId, oldTicket } = await homeAfterLeaving()
+  const removed = await open({ ...laptop, ticket: oldTicket })
+  expect(removed.status().cause).toBe("removed")
+  await removed.close()
+
+  const again = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+
+  expect(ownId(again).split(".")[0]).not.toBe(oldId.split(".")[0])
+  await expectSameLogin(again, desk)
+  expect(as.counters().tokensSentTwice).toBe(0)
+})
+
+test("a removed device with a standby login gets only the tokens of its next cluster", async () => {
+  const { as, desk, laptop } = await home()
+  await login(as, desk)
+  const session = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+  await session.login({ standby: true, way: "browser", openBrowser: (url) => void visit(url) })
+  await desk.removeMember(ownId(session))
+  await soon(() => expect(session.status().cause).toBe("removed"))
+  await session.close()
+  const { session: other } = await loggedIn(as, { cluster: { listen } })
+
+  const again = await open({ ...laptop, ticket: (await other.invite()).ticket })
+
+  await expectSameLogin(again, other)
+  expect(again.status()).toMatchObject({ epoch: 1, generation: 2 })
+  expect(existsSync(join(laptop.profile, "standby.binding"))).toBe(false)
+})
+
+const PENDING: Record<string, (profile: string) => void> = {
+  "a refresh in progress"(profile) {
+    const lock = machineLock(join(profile, "courier.lock"))
+    onTestFinished(() => lock.close())
+    expect(lock.tryAcquire()).toBe(true)
+  },
+  "tokens that the other devices may lack"(profile) {
+    const journal = sqliteJournal(join(profile, "courier.db"))
+    const key = { epoch: 1, generation: 2, parent: "parent", lock: 9, attempt: 1 }
+    journal.claim(key)
+    journal.answer(key, Uint8Array.of(1))
+    journal.close()
+  },
+  "a login that the server hasn't revoked"(profile) {
+    const storage = sqliteStorage(join(profile, "state.db"))
+    storage.writeBlob("unended", Uint8Array.of(1))
+    storage.close()
+  },
+}
+
+test.for(Object.keys(PENDING))("a device that has left with %s doesn't join", async (what) => {
+  const { desk, laptop } = await homeAfterLeaving()
+  PENDING[what]?.(laptop.profile)
+
+  await expect(open({ ...laptop, ticket: (await desk.invite()).ticket })).rejects.toMatchObject({
+    code: "ALREADY_INITIALIZED",
+    message: expect.stringContaining(what),
+  })
+})
+
+test("with the storage in the options, either device can exit as soon as its call has resolved", async () => {
+  const witnessStorage = directory()
+  execFileSync("git", ["init", "--quiet", "--bare", witnessStorage])
+  const { desk, laptop } = await home({ witnessStorage })
+  const unused = await open(laptop)
+  await soon(() => expect(unused.status().members).toHaveLength(2))
+  await unused.close()
+  const invitation = await desk.invite()
+
+  await Promise.all([
+    open({ ...laptop, ticket: invitation.ticket }).then((session) => session.close()),
+    invitation.completed().then(() => expect(voters(desk)).toHaveLength(3)),
+  ])
+  await desk.close()
+
+  const alone = await open(laptop)
+  expect(await alone.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+})
