@@ -32,9 +32,14 @@ export function keyOptions({ asking, key, signal }: SessionOptions): KeyOptions 
     throw wrongOptions(`key: ${KEY_LOCATION_RULE}; or ${KEY_HOLDER_DESCRIPTION}`)
   if (asking !== undefined && typeof asking !== "function")
     throw wrongOptions("asking: must be a function")
-  if (signal !== undefined && !(signal instanceof AbortSignal))
-    throw wrongOptions("signal: must be an AbortSignal")
-  return { asking, key, signal }
+  return { asking, key, signal: parseSignalOption({ signal }) }
+}
+
+/** @throws QuorateError `INVALID_OPTIONS`. */
+export function parseSignalOption(options: { readonly signal?: unknown }): AbortSignal | undefined {
+  const { signal } = options
+  if (signal === undefined || signal instanceof AbortSignal) return signal
+  throw wrongOptions("signal: must be an AbortSignal")
 }
 
 /** Returns the application's own log function. @throws QuorateError `INVALID_OPTIONS`. */

@@ -80,6 +80,8 @@ export interface InviteOptions {
   readonly confirm?: ((joiner: Joiner) => boolean | Promise<boolean>) | undefined
   /** Called for each device that tries to join. */
   readonly attempted?: ((attempt: PairingAttempt) => void) | undefined
+  /** Withdraws the invitation. If it isn't open yet, `invite` rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface JoinClusterOptions {

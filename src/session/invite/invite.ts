@@ -15,7 +15,7 @@ import { isPlainTcpAddress } from "../../io/network/tcp-address.ts"
 import { addressProblem, asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
-import { wrongOptions } from "../check-options.ts"
+import { parseSignalOption, wrongOptions } from "../check-options.ts"
 import { callListener } from "../call-listener.ts"
 import { savedProfile } from "../profile/profile.ts"
 import { notInitialized } from "../profile/settings.ts"
@@ -47,6 +47,8 @@ export async function openInvitation(
     throw wrongOptions("expiresInMs: must be between one second and one day")
   }
   const dial = dialAddress(options)
+  const signal = parseSignalOption(options)
+  signal?.throwIfAborted()
   const profile = savedProfile(directory, key)
   if (profile === null) throw notInitialized(directory.path)
   const { identity, record } = profile
@@ -80,11 +82,17 @@ export async function openInvitation(
         codeUsedUp: () => attempted({ type: "wrong-code" }),
       })
     }
+    signal?.throwIfAborted()
   } catch (error) {
-    await invitation.withdraw()
+    await Promise.all([invitation.withdraw(), spoken?.close()])
     throw error
   }
-  void invitation.ended.then(async () => spoken?.close())
+  const withdraw = (): void => void invitation.withdraw()
+  signal?.addEventListener("abort", withdraw, { once: true })
+  void invitation.ended.then(async () => {
+    signal?.removeEventListener("abort", withdraw)
+    await spoken?.close()
+  })
   return {
     ticket: invitation.ticket,
     code: spoken?.code ?? null,
