@@ -18,11 +18,14 @@ if (process.env["npm_lifecycle_event"] === "postpack") {
     typeof packageJson
   >
   const { prepare, ...scripts } = rest.scripts ?? {}
+  // This condition of `exports` leads to the source, which isn't packed.
+  const withoutSource = (name: string, value: unknown): unknown =>
+    name === "quorate-source" ? undefined : value
   // If an earlier `npm pack` was interrupted, the shortened file is still here, and the complete
   // one is safe.
   if ((allowScripts ?? imports ?? prepare) !== undefined) {
     mkdirSync("dist/checkout", { recursive: true })
     cpSync(FILE, WHOLE, { preserveTimestamps: true })
-    writeFileSync(FILE, `${JSON.stringify({ ...rest, scripts }, null, 2)}\n`)
+    writeFileSync(FILE, `${JSON.stringify({ ...rest, scripts }, withoutSource, 2)}\n`)
   }
 }
