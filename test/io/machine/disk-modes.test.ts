@@ -5,6 +5,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test } from "vitest"
 
 import { permissionsHint } from "../../../src/io/machine/disk-modes.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { makeDirectory } from "../storage/directory.ts"
 
 /**
@@ -21,13 +22,16 @@ function withoutPermissions(): void {
   replace(((path: string) => Object.assign(statSync(path), { mode: 0o40777 })) as typeof statSync)
 }
 
-test("a file that is open to others is closed with `chmod`, where that has an effect", () => {
-  const directory = makeDirectory()
-  onTestFinished(() => fs.rmSync(directory, { recursive: true }))
+test.runIf(isPosix)(
+  "a file that is open to others is closed with `chmod`, where that has an effect",
+  () => {
+    const directory = makeDirectory()
+    onTestFinished(() => fs.rmSync(directory, { recursive: true }))
 
-  expect(permissionsHint(join(directory, "key"), "600")).toBe(`Run: chmod 600 ${directory}/key`)
-  expect(permissionsHint(directory, "700")).toBe(`Run: chmod 700 ${directory}`)
-  withoutPermissions()
-  expect(permissionsHint(directory, "700")).toContain("Use another disk")
-  expect(fs.readdirSync(directory)).toEqual([])
-})
+    expect(permissionsHint(join(directory, "key"), "600")).toBe(`Run: chmod 600 ${directory}/key`)
+    expect(permissionsHint(directory, "700")).toBe(`Run: chmod 700 ${directory}`)
+    withoutPermissions()
+    expect(permissionsHint(directory, "700")).toContain("Use another disk")
+    expect(fs.readdirSync(directory)).toEqual([])
+  },
+)
