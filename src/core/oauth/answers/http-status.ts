@@ -13,8 +13,8 @@ export type StatusMeaning =
    */
   | "conflict"
   /**
-   * A rate limiter or a maintenance page has responded before the request reached the token
-   * endpoint, whatever the body says. Ask again later.
+   * Ask again later. A 429 hasn't used the refresh token. A 503 may have, unless it has
+   * `Retry-After` or its page shows that no server got the request (`outcome.ts`).
    */
   | "busy"
   /**
