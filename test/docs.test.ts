@@ -24,6 +24,7 @@ import { stageTexts } from "../src/core/status/texts.ts"
 import type { Audit } from "../src/admin/audit.ts"
 import type { ClusterStatus } from "../src/session/types.ts"
 import { byHand, withNewReference } from "../scripts/reference/main.ts"
+import { SourceNames } from "../scripts/reference/names.ts"
 import { parseMembers } from "../src/io/wire/members.ts"
 import { SETTLED } from "../packages/cli/test/samples.ts"
 import { anchorOf, blocks, codeIn, named, page, PAGES, ROOT, section } from "./helpers/docs.ts"
@@ -87,6 +88,16 @@ describe("pages", () => {
 
     expect(old).toEqual([])
     expect(PAGES.filter((path) => page(path) !== byHand(page(path))).length).toBeGreaterThan(2)
+  })
+
+  test("the manual names only kinds, codes, causes and options that the source has", () => {
+    const names = new SourceNames()
+    const pages = PAGES.filter((path) => /^README|docs\//.test(path))
+    const wrong =
+      "kind `rejected`, `DECLINED` (rejected), `NO_LEADER`, `no_leeder`, `cluster.lan_only`"
+
+    expect(pages.flatMap((path) => names.unknownIn(page(path)))).toEqual([])
+    expect(names.unknownIn(`${wrong}, \`{ minTtlMillis: 1 }\``)).toHaveLength(6)
   })
 
   test("every row of the API reference has a description", () => {

@@ -43,7 +43,7 @@ function codesOf(type: string, file: string): readonly (readonly string[])[] {
  * Finds the kinds with which the source throws each code: `new QuorateError("TIMEOUT", "retryable"`
  * or `retryableError("TIMEOUT"`.
  */
-function kindsOfCodes(): ReadonlyMap<string, ReadonlySet<string>> {
+export function kindsOfCodes(): ReadonlyMap<string, ReadonlySet<string>> {
   const kinds = new Map<string, Set<string>>()
   const kind = "(usage|login|retryable|store|refused|internal)"
   const made = new RegExp(`"([A-Z_]+)",\\s*"${kind}"|\\b${kind}Error\\(\\s*"([A-Z_]+)"`, "g")

@@ -1,7 +1,7 @@
 /**
  * `npm run reference`: updates the parts of the manual that are made from help texts, types and
  * tables. Each part is between two HTML comments. `test/docs.test.ts` checks that each is up to
- * date.
+ * date. The command fails if a page names something that the source doesn't have (`names.ts`).
  */
 
 import { globSync, readFileSync, writeFileSync } from "node:fs"
@@ -15,6 +15,7 @@ import { apiReference, entryReference } from "./api.ts"
 import { commandReference } from "./commands.ts"
 import { causeReference, errorReference } from "./errors.ts"
 import { inMarkdown, table } from "./markdown.ts"
+import { SourceNames } from "./names.ts"
 import { routeReference } from "./routes.ts"
 
 /** Each part with its source, and the function that makes it. */
@@ -85,7 +86,13 @@ function secondLoginTable(): string {
 
 if (import.meta.main) {
   const pages = globSync("{docs,packages/*/docs}/**/*.md", { cwd: ROOT })
-  for (const path of pages.map((name) => join(ROOT, name))) {
-    writeFileSync(path, withNewReference(readFileSync(path, "utf8")))
+  const names = new SourceNames()
+  for (const name of ["README.md", ...pages]) {
+    const page = withNewReference(readFileSync(join(ROOT, name), "utf8"))
+    writeFileSync(join(ROOT, name), page)
+    for (const unknown of names.unknownIn(page)) {
+      process.stderr.write(`${name} names ${unknown}, which the source doesn't have\n`)
+      process.exitCode = 1
+    }
   }
 }

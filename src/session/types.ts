@@ -211,7 +211,7 @@ export interface Session {
    * next login. Omitted settings are unchanged. The authorization server and the client ID can't be
    * changed.
    *
-   * @throws QuorateError `INVALID_OPTIONS`, `PROVIDER_MISMATCH` (usage); `DECLINED` (rejected) as
+   * @throws QuorateError `INVALID_OPTIONS`, `PROVIDER_MISMATCH` (usage); `DECLINED` (refused) as
    *   with `invite`; `NO_QUORUM`.
    */
   setProvider(change: ProviderChange): Promise<void>
@@ -219,7 +219,7 @@ export interface Session {
    * Logs out on this member immediately, and on the others as soon as they hear of it. No quorum is
    * needed. Afterwards, `loggedOut` in `status().members` shows which peers have confirmed it.
    *
-   * @throws QuorateError `DECLINED` (rejected) as with `invite`.
+   * @throws QuorateError `DECLINED` (refused) as with `invite`.
    */
   logout(): Promise<void>
   /**
@@ -249,7 +249,7 @@ export interface Session {
    * user log in again (`newLogin`).
    *
    * @returns the consequences of the recovery. Nothing is changed unless the type is `possible`.
-   * @throws QuorateError `NOT_A_MEMBER` (rejected).
+   * @throws QuorateError `NOT_A_MEMBER` (refused).
    */
   recover(options?: RecoverOptions): Promise<RecoverPreview>
   /**
@@ -257,7 +257,7 @@ export interface Session {
    * With an always-on witness, either of two other devices can refresh while the other is off. Does
    * nothing if this member is already a witness.
    *
-   * @throws QuorateError `HOLDS_TURN`, `DECLINED` (rejected) if no other device could refresh;
+   * @throws QuorateError `HOLDS_TURN`, `DECLINED` (refused) if no other device could refresh;
    *   `NO_QUORUM`.
    */
   becomeWitness(): Promise<void>
@@ -268,7 +268,7 @@ export interface Session {
    *
    * @param options.preview only checks whether hardening is possible.
    * @throws QuorateError `UPDATE_NEEDED` (retryable), which lists the outdated devices; `DECLINED`
-   *   (rejected) if this isn't a full member; `NO_QUORUM`.
+   *   (refused) if this isn't a full member; `NO_QUORUM`.
    */
   harden(options?: { readonly preview?: boolean | undefined }): Promise<void>
   /**
@@ -287,8 +287,8 @@ export interface Session {
   /**
    * Creates a single-use ticket, and admits the device that passes it to `joinCluster`.
    *
-   * @throws QuorateError `INVALID_OPTIONS`; `PAIRING_LOCKED` (rejected) if a code is requested
-   *   after three wrong guesses; `DECLINED` (rejected) if this isn't a full member.
+   * @throws QuorateError `INVALID_OPTIONS`; `PAIRING_LOCKED` (refused) if a code is requested
+   *   after three wrong guesses; `DECLINED` (refused) if this isn't a full member.
    */
   invite(options?: InviteOptions): Promise<OpenInvitation>
   /**
@@ -304,7 +304,7 @@ export interface Session {
    *
    * @returns the data to pass to {@link Joining.complete} on the new device. Don't give it to any
    *   other device.
-   * @throws QuorateError `NO_QUORUM`; `DECLINED` (rejected) if the cluster is full, or as with
+   * @throws QuorateError `NO_QUORUM`; `DECLINED` (refused) if the cluster is full, or as with
    *   `invite`.
    */
   admitMember(newcomer: Newcomer): Promise<Uint8Array>
@@ -312,15 +312,15 @@ export interface Session {
    * Permanently removes this member from its cluster. The other members continue, and this one no
    * longer has a token.
    *
-   * @throws QuorateError `HOLDS_TURN` (rejected) while it holds the refresh lock; `LAST_VOTER`
-   *   (rejected) if no other member can replace it; `NO_QUORUM`.
+   * @throws QuorateError `HOLDS_TURN` (refused) while it holds the refresh lock; `LAST_VOTER`
+   *   (refused) if no other member can replace it; `NO_QUORUM`.
    */
   leave(): Promise<void>
   /**
    * Removes a member from the cluster. The remaining members rotate their keys and refresh, so that
    * the removed member has no copy of the new tokens.
    *
-   * @throws QuorateError `NOT_A_MEMBER` (usage), `HOLDS_TURN` (rejected), `DECLINED` (rejected) as
+   * @throws QuorateError `NOT_A_MEMBER` (usage), `HOLDS_TURN` (refused), `DECLINED` (refused) as
    *   with `invite`; `NO_QUORUM`.
    */
   removeMember(id: string, options?: RemovalOptions): Promise<Removal>

@@ -15,7 +15,7 @@ const REFUSALS = {
 }
 
 /**
- * @throws QuorateError `DECLINED` (rejected) if the user can't do this here. The hint names the
+ * @throws QuorateError `DECLINED` (refused) if the user can't do this here. The hint names the
  *   devices on which it is possible.
  */
 export function throwIfForbiddenHere(act: keyof typeof REFUSALS, members: readonly Device[]): void {

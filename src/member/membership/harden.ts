@@ -39,7 +39,7 @@ const COMMIT_TIMEOUT_MS = 5_000
  * Does nothing if the cluster is hardened already.
  *
  * @param isPreview only finds out whether it is possible.
- * @throws QuorateError `UPDATE_NEEDED` (retryable), naming the devices; `DECLINED` (rejected) where
+ * @throws QuorateError `UPDATE_NEEDED` (retryable), naming the devices; `DECLINED` (refused) where
  *   this member does not hold the login; `NO_QUORUM`.
  */
 export async function harden(options: HardenOptions, isPreview: boolean): Promise<void> {

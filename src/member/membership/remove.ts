@@ -36,8 +36,8 @@ const TRIES = 5
  * Removes the device with this member's key. After a recovery a device gets a new ID when it comes
  * back, which may be while the user is removing it.
  *
- * @throws QuorateError `NOT_A_MEMBER` (usage); `HOLDS_TURN` (rejected) unless the user says that
- *   the holder is gone; `DECLINED` (rejected) if this member does not hold the login itself;
+ * @throws QuorateError `NOT_A_MEMBER` (usage); `HOLDS_TURN` (refused) unless the user says that
+ *   the holder is gone; `DECLINED` (refused) if this member does not hold the login itself;
  *   `NO_QUORUM`.
  */
 export async function remove(

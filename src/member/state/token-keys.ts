@@ -46,7 +46,7 @@ export function nextKeys(state: ClusterState, crypto: Crypto): KeySet {
  * Wraps the existing keys that a new member needs: the newest ones, and the keys of what it will
  * read in the log.
  *
- * @throws QuorateError `DECLINED` (rejected) when this member has not got the keys itself.
+ * @throws QuorateError `DECLINED` (refused) when this member has not got the keys itself.
  */
 export function wrapKeysForNewMember(
   state: ClusterState,

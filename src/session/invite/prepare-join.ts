@@ -73,7 +73,7 @@ export interface Joining extends Closable {
   /**
    * Completes the join with what `admitMember` returned. Then open the profile as usual.
    *
-   * @throws QuorateError `INVALID_OPTIONS`, or `NOT_A_MEMBER` (rejected) if the admission is for
+   * @throws QuorateError `INVALID_OPTIONS`, or `NOT_A_MEMBER` (refused) if the admission is for
    *   another profile.
    */
   complete(admission: Uint8Array): void

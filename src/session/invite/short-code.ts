@@ -126,7 +126,7 @@ async function knowsCode(conversation: Conversation, secret: number): Promise<bo
 /**
  * Gets the ticket for a code from the inviting device.
  *
- * @throws QuorateError `BAD_TICKET` (rejected), `TIMEOUT` (retryable) if no device responded.
+ * @throws QuorateError `BAD_TICKET` (refused), `TIMEOUT` (retryable) if no device responded.
  */
 export async function fetchTicketForCode(text: string, signal?: AbortSignal): Promise<Ticket> {
   const { address, secret } = parseCode(text)

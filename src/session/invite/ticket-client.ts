@@ -53,7 +53,7 @@ const DECISION_MS = 40_000
 const CONFIRM_MS_MAX = 3_600_000
 
 /**
- * @throws QuorateError `BAD_TICKET`, `DECLINED` (rejected); `TIMEOUT`, `NO_QUORUM` (retryable); the
+ * @throws QuorateError `BAD_TICKET`, `DECLINED` (refused); `TIMEOUT`, `NO_QUORUM` (retryable); the
  *   signal's reason.
  */
 export async function joinWithTicket(
