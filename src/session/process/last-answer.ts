@@ -32,10 +32,10 @@ export interface SafeExitOptions {
 }
 
 /**
- * The limit for an application that sends its requests itself, because its user waits for the
- * window to close.
+ * The limit for an application that has to finish its refresh itself, because its user waits for
+ * the window to close.
  */
-const INLINE_MS = 10_000
+export const QUIT_MS = 10_000
 const LOOK_MS = 250
 
 /**
@@ -45,7 +45,7 @@ const LOOK_MS = 250
 export async function waitUntilSafeToExit(options: SafeExitOptions): Promise<void> {
   const { clock, coordinator, endsAll = endsContainer() } = options
   if (!endsAll && coordinator.status().courier === "process") return
-  const endsMs = clock.nowMs() + (endsAll ? RESPONSE_TIMEOUT_MS : INLINE_MS)
+  const endsMs = clock.nowMs() + (endsAll ? RESPONSE_TIMEOUT_MS : QUIT_MS)
   await coordinator.suspend()
   if (!isRefreshing(coordinator.status())) return
   const lock = options.lock()

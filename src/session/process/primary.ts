@@ -24,7 +24,8 @@ import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
 import { buildMember, loadWitnessStorage } from "./build-member.ts"
 import type { PrimaryMember } from "./primary-election.ts"
-import { waitUntilSafeToExit } from "./last-answer.ts"
+import { QUIT_MS, waitUntilSafeToExit } from "./last-answer.ts"
+import { lacksCommitter, waitUntilRefreshEnds } from "./refresh-end.ts"
 import { OldReleases } from "../compat/old-releases.ts"
 import { learnTimeAfterBoot } from "./time-after-boot.ts"
 
@@ -114,12 +115,14 @@ async function serve(
       coordinator,
       close: async () => {
         stay()
-        const workerLock = (): MachineLock => machineLock(profile.directory.courierLock)
+        const { directory } = profile
+        const workerLock = (): MachineLock => machineLock(directory.courierLock)
         // Run every step, even if an earlier one fails. If the member went on without its lock, it
         // would serve IPC clients beside the next primary process. If the lock stayed taken, no
         // process could become the primary while this application runs.
         await inOrder([
           () => waitUntilSafeToExit({ coordinator, clock: systemClock, lock: workerLock }),
+          () => lacksCommitter(directory) && waitUntilRefreshEnds(directory, QUIT_MS),
           () => updateTokenCache(coordinator, storage, profile.atRest),
           () => ipcClients.close(),
           () => coordinator.close(),

@@ -9,10 +9,10 @@ import { sanitizeLine, isQuorateError, type QuorateError, storeError } from "#ba
 import { retryPauseMs } from "#base/random"
 import { withTimeoutOrNull } from "#base/wait"
 import { outdatedError } from "#admin/errors"
+import { finishRefreshBeforeShutdown } from "#admin/shutdown"
 import type { ClusterOptions, ClusterStatus, Session, SessionEvent } from "#api/types"
 import { systemClock } from "#internal/io/machine/clock"
 import { setServiceVariables } from "../../service/files.ts"
-import { waitUntilRefreshEnds } from "../../service/finish-refresh.ts"
 import { stopService } from "../../service/system.ts"
 import { type ProcessKind, stopSignal } from "../../service/stop-file.ts"
 import { waitForAbort, type Context } from "../../context.ts"
@@ -114,7 +114,8 @@ async function runMember(base: Context, options: Omit<RunOptions, "variable">): 
       }
       await hosted
       const isShutdown = signal.reason instanceof Interrupted && signal.reason.signal === "SIGTERM"
-      if (isShutdown && context.store === undefined) await waitUntilRefreshEnds(context.profile)
+      if (isShutdown && context.store === undefined)
+        await finishRefreshBeforeShutdown(context.profile)
     } finally {
       ended.abort()
       await withTimeoutOrNull(systemClock, SERVING_MS, serving)
