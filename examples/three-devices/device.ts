@@ -7,12 +7,14 @@ import { createInterface } from "node:readline"
 
 import type { Lab } from "../lab.ts"
 
-const PATIENCE_MS = 180_000
+export const PATIENCE_MS = 180_000
 
 export class Device {
   readonly name: string
   /** The newest generation that this device obtained from the authorization server. */
   refreshed = 0
+  /** The newest generation that this device has shown. */
+  generation = 0
   /** True while this device reports that the cluster tolerates the loss of any one device. */
   isRedundant = false
   readonly #environment: NodeJS.ProcessEnv
@@ -42,12 +44,18 @@ export class Device {
     if (app.stdout !== null) {
       createInterface({ input: app.stdout }).on("line", (line) => {
         this.refreshed = Number(/^refreshed to generation (\d+)/.exec(line)?.[1] ?? this.refreshed)
+        this.generation = Number(/ generation (\d+)/.exec(line)?.[1] ?? this.generation)
         if (/^(?:tolerates|depends on) /.test(line)) this.isRedundant = line.startsWith("tolerates")
         if (!/^(?:opens|ticket) /.test(line)) process.stdout.write(`  ${this.name}: ${line}\n`)
         for (const watch of this.#watchers) watch(line)
       })
     }
     return (this.#app = app)
+  }
+
+  restart(): void {
+    this.start()
+    this.click("open")
   }
 
   click(button: string): void {

@@ -4,10 +4,11 @@
  */
 
 import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 
 import { visit } from "../../test/process/cli/person.ts"
 import { type Lab, show } from "../lab.ts"
-import { Device } from "./device.ts"
+import { Device, PATIENCE_MS } from "./device.ts"
 
 /** Short, so that the next refresh comes soon. */
 const TOKEN_SECONDS = 8
@@ -15,64 +16,74 @@ const TOKEN_SECONDS = 8
 await show(async (lab) => {
   const { claim, profile, server } = lab
   server.knobs.accessTokenTtlSeconds = TOKEN_SECONDS
-  const [laptop, ...others] = ["laptop", "desktop", "studio"].map(
+  const [laptop, desktop, studio] = ["laptop", "desktop", "studio"].map(
     (name) => new Device(name, join(profile, name), server),
   )
-  if (laptop === undefined) return
-  const devices = [laptop, ...others]
+  if (laptop === undefined || desktop === undefined || studio === undefined) return
+  const devices = [laptop, desktop, studio]
   try {
     laptop.click("login")
     await visit(await laptop.shows(/^opens (.+)/))
-    for (const device of others) {
+    for (const device of [desktop, studio]) {
       laptop.click("invite")
       device.click(`join ${await laptop.shows(/^ticket (.+)/)}`)
       await device.shows(/generation (\d+)/)
     }
-    claim("all three devices share one login", true)
+    claim(
+      "all three devices share one login",
+      devices.every(({ generation }) => generation > 0),
+    )
 
-    await loseOneDevice(lab, devices)
-    await loseQuorum(lab, devices)
+    await loseOneDevice(lab, laptop, [desktop, studio])
+    await loseQuorum(lab, desktop, [laptop, studio])
   } finally {
     for (const device of devices) await device.kill()
   }
 })
 
-/**
- * Waits for a refresh after which all three devices vote. Devices are killed at that moment: one
- * that was killed while it held the refresh lock would block the others until its restart.
- *
- * @returns the device that has refreshed.
- */
-async function nextRefresh(devices: readonly Device[]): Promise<Device> {
-  do await Promise.all(devices.map((device) => device.shows(/^(?:received|refreshed)/)))
-  while (!devices.every((device) => device.isRedundant))
-  return devices.reduce((newest, one) => (one.refreshed > newest.refreshed ? one : newest))
+/** A device that has just joined or restarted gets its vote a few seconds later. */
+async function untilAllVote(devices: readonly Device[]): Promise<void> {
+  const signal = AbortSignal.timeout(PATIENCE_MS)
+  while (!devices.every((device) => device.isRedundant)) await sleep(100, undefined, { signal })
 }
 
-async function loseOneDevice({ claim }: Lab, devices: readonly Device[]): Promise<void> {
-  const killed = await nextRefresh(devices)
+/** The kill may come at any moment, also while the device holds the refresh lock. */
+async function loseOneDevice({ claim }: Lab, killed: Device, rest: Device[]): Promise<void> {
+  await untilAllVote([killed, ...rest])
   await killed.kill()
-  const last = Math.max(...devices.map(({ refreshed }) => refreshed))
-  const rest = devices.filter((device) => device !== killed)
+  const last = killed.generation
   const next = await Promise.race(rest.map(async (one) => (await one.shows(/^refreshed/), one)))
-  claim(`${killed.name} is killed, and ${next.name} refreshes instead`, next.refreshed === last + 1)
+  claim(`${killed.name} is killed, and ${next.name} refreshes instead`, next.refreshed > last)
 
-  killed.start()
-  killed.click("open")
-  const newest = Number(await killed.shows(/^received generation (\d+)/))
+  killed.restart()
+  const newest = Number(await killed.shows(/ generation (\d+)/))
   claim(`${killed.name} restarts and catches up with generation ${newest}`, newest > last)
 }
 
-async function loseQuorum({ claim, server }: Lab, devices: readonly Device[]): Promise<void> {
-  // The device that has just refreshed must survive. Its refresh worker would outlive it, commit
-  // the response, and hand its vote to the last device, which would then never lose the quorum.
-  const survivor = await nextRefresh(devices)
-  const others = devices.filter((device) => device !== survivor)
-  const { posts } = server.counters()
-  await Promise.all([survivor.shows(/^Connecting/), ...others.map((device) => device.kill())])
+/**
+ * Kills two devices, and waits until the last one's token has expired. If one of them was
+ * refreshing, quorate finishes that without the application, and may then hand its vote over.
+ *
+ * @returns false if the last device has refreshed instead. The two are then running again.
+ */
+async function killBoth(survivor: Device, others: Device[]): Promise<boolean> {
+  await untilAllVote([survivor, ...others])
+  const shown = survivor.shows(/^(Connecting|refreshed)/)
+  await Promise.all(others.map((device) => device.kill()))
+  if ((await shown) === "Connecting") return true
+  for (const device of others) device.restart()
+  return false
+}
+
+async function loseQuorum(lab: Lab, survivor: Device, others: Device[]): Promise<void> {
+  const { claim, server } = lab
+  let isLost = false
+  for (let tries = 0; tries < 3 && !isLost; tries += 1) isLost = await killBoth(survivor, others)
+  const [{ posts }, lastShared] = [server.counters(), survivor.generation]
   claim(
     `quorum lost: the token expires, and ${survivor.name} doesn't send the shared refresh token`,
-    server.counters().posts === posts,
+    // The login was generation 1, and each request has brought another.
+    isLost && posts === lastShared - 1,
   )
 
   // The application offers this button once a request has failed. It works at any time.
@@ -86,10 +97,12 @@ async function loseQuorum({ claim, server }: Lab, devices: readonly Device[]): P
     server.counters().posts > posts,
   )
 
-  for (const device of others) {
-    device.start()
-    device.click("open")
-  }
+  for (const device of others) device.restart()
   await survivor.shows(/^uses the shared login/)
-  claim(`quorum restored: ${survivor.name} rejoins the shared login`, true)
+  await untilAllVote([survivor, ...others])
+  const shared = Math.max(...others.map(({ generation }) => generation))
+  claim(
+    `quorum restored: ${survivor.name} rejoins the shared login, now at generation ${shared}`,
+    shared > lastShared,
+  )
 }
