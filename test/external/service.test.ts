@@ -1,8 +1,9 @@
 // Runs the service that `quorate service install` writes under a real systemd.
 
-import { execFileSync, spawn } from "node:child_process"
+import { execFile, execFileSync, spawn } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { promisify } from "node:util"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
@@ -94,5 +95,28 @@ test.skipIf(!existsSync("/sys/fs/cgroup/systemd"))(
     expect(kept).toMatchObject({ code: 0, value: { generation: 2 } })
     expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
     expect(await one.json("service", "status")).toMatchObject({ value: { running: false } })
+  },
+)
+
+test.skipIf(!existsSync("/sys/fs/cgroup/systemd"))(
+  "a refresh survives the end of the user's service manager, as at a shutdown",
+  async () => {
+    const one = await lab({ delayAfterCommitMs: 2_000 })
+    const into = await boot(one)
+    const [program, ...args] = into
+    const inside = (...words: readonly string[]) =>
+      promisify(execFile)(program, [...args, ...words])
+    one.command = [...into, ...one.command]
+    one.environment = { QUORATE_PROFILE: join(one.directory, "shared/p") }
+    await one.loggedInWith()
+    expect(await one.json("service", "install")).toMatchObject({ code: 0 })
+    const token = one.start("token", "--force")
+    await expect.poll(() => one.server.counters().posts).toBe(1)
+
+    await inside("systemctl", "stop", "user@0")
+
+    await token.ended
+    expect(await one.json("token")).toMatchObject({ code: 0, value: { generation: 2 } })
+    expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
   },
 )

@@ -4,7 +4,7 @@
 
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdtempSync, writeFileSync } from "node:fs"
+import { existsSync, mkdtempSync, renameSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
@@ -15,11 +15,12 @@ import type { AuthorizationServer } from "../../../cluster/authorization-server/
 import { createProfiles } from "../../../cluster/harness/founding.ts"
 import { freePort } from "../../../cluster/free-port.ts"
 import packageJson from "../../../package.json" with { type: "json" }
+import { waitUntilLockIsFree } from "../../../src/io/machine/lock.ts"
 import type { Session } from "../../../src/index.ts"
 import { removeFolder, untilUnused } from "../../helpers/folders.ts"
 import { directory, login, open, server } from "../../session/profiles.ts"
 import { application } from "../packed.ts"
-import { letAnswer } from "../session/programs.ts"
+import { letAnswer, primariesSoFar } from "../session/programs.ts"
 
 /** `AT` and `AFTER` name a line of the log. The test itself sees the other moments. */
 const MOMENTS = {
@@ -27,6 +28,7 @@ const MOMENTS = {
   "the lock is being pushed": {},
   "the lock is applied": { AT: "log entry turn" },
   "the worker has its order": { AFTER: "verdict=send" },
+  "the server was unreachable": { AT: "the refresh request was not sent" },
   "the request is at the server": {},
   "the response has come": { AT: "proposes result" },
   "the result is proposed": { AFTER: "proposes result" },
@@ -95,7 +97,7 @@ async function devicesOf({ cluster }: Case, as: AuthorizationServer): Promise<De
   const names = cluster === "git" ? ["desk", "laptop"] : ["desk", "laptop", "studio"]
   const ports = new Map<string, number>()
   for (const name of names) ports.set(name, await freePort())
-  const provider = { issuer: as.issuer, clientId: as.clientId }
+  const provider = { issuer: as.issuer, tokenEndpoint: as.tokenEndpoint, clientId: as.clientId }
   const made = await createProfiles(names, provider, (_, to) => `127.0.0.1:${ports.get(to)}`)
   const profiles = [...made.directories.values()].map(({ path }) => path)
   const [desk = "", victim = ""] = profiles
@@ -171,6 +173,7 @@ async function endDuringRefresh(one: Case) {
   const isAtServer = (): Promise<void> => expect.poll(() => as.counters().inFlight).toBe(1)
 
   const lockPush = one.moment === "the lock is being pushed" ? holdNextPush(repository) : null
+  await as.setOffline(one.moment === "the server was unreachable")
   await refresh()
   if (lockPush !== null) await lockPush.then(end)
   if (one.moment === "the request is at the server") await isAtServer().then(end)
@@ -181,6 +184,7 @@ async function endDuringRefresh(one: Case) {
   }
   letAnswer(as)
   await exited
+  await as.setOffline(false)
   return { as, other, victim }
 }
 
@@ -207,3 +211,42 @@ for (const one of CASES) {
     },
   )
 }
+
+/** Ends an application whose request is at the server, and whose storage has just gone. */
+async function endWithoutStorage(ending: Case["ending"]) {
+  const moment = "the request is at the server"
+  const one = { cluster: "git", build: "bundled", moment, ending } as const
+  const as = await server({ delayBeforeCommitMs: Infinity })
+  const { other, repository, victim } = await devicesOf(one, as)
+  const { end, exited, refresh } = await startVictim(one, victim)
+  await refresh()
+  await expect.poll(() => as.counters().inFlight).toBe(1)
+  const [away, primaries] = [join(directory(), "away"), primariesSoFar(victim)]
+  renameSync(repository, away)
+  end()
+  await exited
+  letAnswer(as)
+  await expect.poll(() => primariesSoFar(victim)).toBeGreaterThan(primaries)
+  return { as, other, victim, restoreStorage: () => renameSync(away, repository) }
+}
+
+test("a committer that has given up on the storage tries again", { tags: "full" }, async () => {
+  const { as, other, restoreStorage, victim } = await endWithoutStorage("SIGKILL")
+  expect(await waitUntilLockIsFree(join(victim, "host.lock"), 120_000)).toBe(true)
+
+  restoreStorage()
+
+  const session = await other()
+  await expect.poll(async () => (await session.getToken()).generation).toBe(2)
+  expect(await session.getToken({ mode: "force" })).toMatchObject({ generation: 3 })
+  expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
+})
+
+test("a committer that finds no quorum doesn't hold up a shutdown", { tags: "full" }, async () => {
+  const { victim } = await endWithoutStorage("shutdown")
+
+  await untilUnused(victim)
+
+  // The next start has to finish the refresh.
+  expect(existsSync(join(victim, "refreshing"))).toBe(true)
+})
