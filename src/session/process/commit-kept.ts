@@ -27,6 +27,8 @@ const CAUSES_WHEN_STOPPED: readonly (string | null)[] = [
 ]
 /** The longest time for which the profile stays open at once, in ms. */
 const LIFE_MS = 60_000
+/** A quorum of devices has committed every response within this time, in ms. */
+const COMMIT_MS = 3_000
 /** How long to look for another device if no storage witness can be used, in ms. */
 const FIND_DEVICE_MS = 5_000
 /**
@@ -72,12 +74,14 @@ async function commitAndClose(
 ): Promise<ClusterStatus> {
   const journal = sqliteJournal(courierDb)
   try {
-    for (const fromMs = performance.now(); ; await pause(LOOK_MS)) {
-      const [status, ageMs] = [session.status(), performance.now() - fromMs]
-      // The journal deletes a response once it is in the log.
-      const hasWork =
-        journal.answered().length > 0 || (existsSync(lockMarker) && mayFindQuorum(status, ageMs))
-      if (!hasWork || !mayCommit(status, ageMs)) return status
+    const fromMs = performance.now()
+    for (let unsettledAtMs = fromMs; ; await pause(LOOK_MS)) {
+      const [status, nowMs] = [session.status(), performance.now()]
+      if (!status.quorum || status.storageWitness !== undefined) unsettledAtMs = nowMs
+      // The journal deletes a response once it is in the log, but keeps one without tokens.
+      const hasResponse = journal.answered().length > 0 && nowMs - unsettledAtMs < COMMIT_MS
+      const hasLock = existsSync(lockMarker) && mayFindQuorum(status, nowMs - fromMs)
+      if (!(hasResponse || hasLock) || !mayCommit(status, nowMs - fromMs)) return status
     }
   } finally {
     journal.close()
