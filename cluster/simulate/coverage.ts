@@ -114,7 +114,7 @@ function sum(a: Counts, b: Counts): Counts {
   return all
 }
 
-function list(counts: Counts): string {
+export function list(counts: Counts): string {
   return Object.entries(counts)
     .toSorted(([, a], [, b]) => b - a)
     .map(([name, count]) => `${name} ${count}`)

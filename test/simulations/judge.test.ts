@@ -16,6 +16,9 @@ const sourceOf = (name: string): string =>
 
 test("the judge imports nothing", () => {
   expect(sourceOf("judge.ts")).not.toMatch(/\b(import|require)\b|\bfrom "/)
+  expect(sourceOf("call-judge.ts").match(/\b(import|require)\b.*/g)).toEqual([
+    'import type { Judge } from "./judge.ts"',
+  ])
 })
 
 test("what informs the judge imports nothing from src, and reads no log line, message or disk", () => {
@@ -26,6 +29,7 @@ test("what informs the judge imports nothing from src, and reads no log line, me
     "../world/server.ts",
     "../world/watch.ts",
     "../world/world.ts",
+    "./call-judge.ts",
     "./judge.ts",
   ])
   expect(source).not.toMatch(/\b(logged|message|bytes|wrote|recorded)[:(]|\.disk\b/)
@@ -102,6 +106,15 @@ describe("the judge's rules", () => {
     judge.loginRequested("m1", "later")()
     judge.served("m1", "later")
     expect(judge.working()).toBe("later")
+  })
+
+  test("a logout that has failed ends no login until a device says so", () => {
+    const judge = refreshed(false)
+    judge.logoutRequested("m0")
+    expect(judge.lacks("m1", null)).toMatch(/^rule 2/)
+
+    judge.reached("m0", "logout")
+    expect(judge.lacks("m1", null)).toBe(null)
   })
 
   test("a logout ends the logins that were made before it, and a removal ends all", () => {

@@ -5,9 +5,11 @@
 
 import type { TokenResponse } from "../../../src/core/oauth/types.ts"
 import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
+import type { LoginRequests } from "../../../src/session/login/authorize.ts"
+import { logIn } from "../../../src/session/login/log-in.ts"
 import { FailoverCoordinator } from "../../../src/session/process/failover.ts"
+import { ClusterSession } from "../../../src/session/session.ts"
 import { FallbackCoordinator } from "../../../src/session/standby/coordinator.ts"
-import { TokenSession } from "../../../src/session/tokens.ts"
 import { type MemberClock, memberClock } from "../world/clock.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
@@ -17,7 +19,7 @@ interface Application {
   readonly clock: MemberClock
   readonly shared: FailoverCoordinator
   readonly coordinator: FallbackCoordinator
-  readonly session: TokenSession
+  readonly session: ClusterSession
 }
 
 export interface DeviceOptions {
@@ -25,6 +27,7 @@ export interface DeviceOptions {
   readonly member: SimulatedMember
   /** False under `fallback: "never"`. */
   readonly isEnabled: boolean
+  readonly loginRequests: LoginRequests
   readonly happened: (device: Device, event: CoordinatorEvent) => void
 }
 
@@ -60,7 +63,7 @@ export class Device {
   }
 
   async start(): Promise<void> {
-    const { happened, isEnabled, world } = this.#options
+    const { happened, isEnabled, loginRequests, world } = this.#options
     const clock = memberClock(world.scheduler, {
       bootedAtMs: this.#bootedAtMs,
       detectsBusyLoop: true,
@@ -76,7 +79,15 @@ export class Device {
       hasNetwork: () => this.hasNetwork,
       log: null,
     })
-    const session = new TokenSession({ coordinator, clock })
+    const session = new ClusterSession({
+      coordinator,
+      fallback: coordinator,
+      clock,
+      provider: null,
+      interactiveLogin: { logIn: (options, parts) => logIn(options, { ...parts, loginRequests }) },
+      invite: () => Promise.reject(new Error("a simulated device invites with `admit`")),
+      release: () => {},
+    })
     this.#application = { clock, shared, coordinator, session }
     await coordinator.start()
     coordinator.subscribe((event) => happened(this, event))

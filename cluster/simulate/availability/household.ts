@@ -7,12 +7,15 @@ import type { Fallback } from "../../../src/core/refresh/planner/may-send.ts"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
 import { Clusters } from "../story/clusters.ts"
+import { nameOf } from "../story/hearing.ts"
+import type { Judge } from "../story/judge.ts"
 import { loginAnswer, providerSettings } from "../story/login.ts"
 import type { Observer } from "../story/tally.ts"
-import { IGNORE_ALL, watchWithBoth } from "../world/watch.ts"
+import { IGNORE_ALL, watchWithBoth, type WorldWatch } from "../world/watch.ts"
 import { simulatedWorld, type World } from "../world/world.ts"
 import { Device } from "./device.ts"
 import { StandbyInvariants } from "./invariants.ts"
+import { type Minted, simulatedLoginRequests } from "./login-requests.ts"
 
 export const HOUR_MS = 3_600_000
 /** A device in this place reaches all others, and relays between them. */
@@ -35,6 +38,10 @@ export interface HouseholdOptions {
   readonly prepare?: (world: World) => void
   /** With this, the invariants of every cluster are checked too. @defaultValue null */
   readonly observer?: Observer | null
+  /** It is told of each `logIn`. @defaultValue null */
+  readonly judge?: Judge | null
+  /** Gets the events of the world. @defaultValue nothing does */
+  readonly watch?: WorldWatch
 }
 
 export class Household {
@@ -42,6 +49,8 @@ export class Household {
   readonly devices: Device[] = []
   readonly invariants: StandbyInvariants = new StandbyInvariants(() => this.world)
   readonly clusters: Clusters | null
+  /** Returns the tokens of a login that a session has asked the user for. */
+  userAuthorizes: (device: Device) => Minted = () => this.world.server.mint(this.nowMs)
   readonly #options: Required<HouseholdOptions>
 
   private constructor(options: HouseholdOptions) {
@@ -53,9 +62,11 @@ export class Household {
       hasStorageWitness: false,
       prepare: () => {},
       observer: null,
+      judge: null,
+      watch: IGNORE_ALL,
       ...options,
     }
-    const { fallback, hasStorageWitness, observer, policy, seed } = this.#options
+    const { fallback, hasStorageWitness, observer, policy, seed, watch } = this.#options
     const rules = { policy, fallback, lastResort: "resend" } as const
     this.clusters = observer && new Clusters(rules, observer, () => this.world)
     this.world = simulatedWorld({
@@ -68,7 +79,7 @@ export class Household {
       real: false,
       hasStorageWitness,
       standbyHooks: ({ at }) => this.devices[at] && standbyHooks(this.devices[at].store),
-      watch: watchWithBoth(this.clusters?.watch ?? IGNORE_ALL, {
+      watch: watchWithBoth(this.clusters ? watchWithBoth(this.clusters.watch, watch) : watch, {
         ...IGNORE_ALL,
         leaves: (sending) => this.invariants.requestLeft(sending),
         started: (member) => {
@@ -113,7 +124,9 @@ export class Household {
     world.network.house(member.id, `machine-${member.at}`)
     const isEnabled = this.#options.fallback !== "never"
     const happened = this.invariants.happened.bind(this.invariants)
-    const device = new Device({ world, member, isEnabled, happened })
+    const authorize = (): Minted => this.userAuthorizes(device)
+    const loginRequests = simulatedLoginRequests(world, HOUR_MS / 1_000, authorize)
+    const device: Device = new Device({ world, member, isEnabled, loginRequests, happened })
     this.devices.push(device)
     await this.finish(device.start())
     return device
@@ -130,7 +143,11 @@ export class Household {
     const settings = providerSettings(this.#options.policy)
     await this.finish(coordinator.run("configure", { settings, clientSecret: null }))
     const login = { tokens, issuedAtMs: clock.wallMs(), isOwn: true }
-    await this.finish(coordinator.run("login", { login }))
+    const ended = this.#options.judge?.loginRequested(
+      nameOf(device.member),
+      tokens.refreshToken ?? "",
+    )
+    await this.finish(coordinator.run("login", { login })).finally(ended)
     return family
   }
 
@@ -171,6 +188,17 @@ export class Household {
     await settled()
     while ((world.scheduler.nextAtMs() ?? Infinity) <= endMs) await world.step()
     await world.runUntil(endMs)
+  }
+
+  /** Runs the simulation until the condition holds, or until the simulated time is `endMs`. */
+  async runUntil(holds: () => boolean, endMs: number): Promise<void> {
+    const { world } = this
+    for (
+      await settled();
+      !holds() && (world.scheduler.nextAtMs() ?? Infinity) <= endMs;
+      await settled()
+    )
+      await world.step()
   }
 
   /** Runs the simulation until the work is done. */

@@ -5,17 +5,29 @@
  */
 
 import { refreshTokenOf } from "../world/server.ts"
-import { IGNORE_ALL, type Sending, type SimulatedMember, type WorldWatch } from "../world/watch.ts"
+import {
+  IGNORE_ALL,
+  type Sending,
+  type SendingEnd,
+  type SimulatedMember,
+  type WorldWatch,
+} from "../world/watch.ts"
 import type { World } from "../world/world.ts"
+import type { CallJudge } from "./call-judge.ts"
 import { Judge, type Use } from "./judge.ts"
 
 /** The statuses with which the server turns a request away before it looks at the token. */
 const BUSY = [429, 503]
+/** A sender that gives up within this time can't blame the story for the missing response. */
+const ORDINARY_MS = 60_000
 
 export class Hearing {
   readonly violations: string[] = []
   readonly judge: Judge = new Judge()
+  /** Null unless the story makes one call at a time. */
+  calls: CallJudge | null = null
   readonly #world: () => World
+  readonly #leftAtMs = new Map<Sending, number>()
   readonly #uses = new Map<Sending, Use>()
   /** The requests whose response the story has destroyed, perhaps before the server made it. */
   readonly #destroyed = new Set<Sending>()
@@ -27,10 +39,12 @@ export class Hearing {
   readonly watch: WorldWatch = {
     ...IGNORE_ALL,
     judged: (sending, status, isKept) => this.#arrived(sending, status, isKept),
-    ends: (sending, end) => {
-      const successor = this.#uses.get(sending)?.successor
-      if (end.type !== "answered" || end.refreshToken !== successor) this.#destroy(sending)
+    leaves: (sending) => {
+      this.#leftAtMs.set(sending, this.#world().scheduler.nowMs)
+      this.report(this.calls?.requested(nameOf(sending.member), sending.refreshToken) ?? null)
     },
+    ends: (sending, end) => this.#ended(sending, end),
+    revokes: (_, refreshToken) => this.calls?.revocationReceived(refreshToken),
     destroyed: (sending) => this.#destroy(sending),
     revoked: (_, current) => this.judge.revoked(current),
     started: (member) => this.#listen(member),
@@ -53,6 +67,16 @@ export class Hearing {
     const use = { device, refreshToken, successor, isDestroyed: this.#destroyed.has(sending) }
     this.#uses.set(sending, use)
     this.judge.processed(use)
+    this.calls?.answered(successor ?? refreshToken)
+  }
+
+  #ended(sending: Sending, end: SendingEnd): void {
+    const waitedMs = this.#world().scheduler.nowMs - (this.#leftAtMs.get(sending) ?? Infinity)
+    const isStorysFault =
+      end.type === "answered"
+        ? end.refreshToken !== this.#uses.get(sending)?.successor
+        : waitedMs >= ORDINARY_MS
+    if (isStorysFault) this.#destroy(sending)
   }
 
   #destroy(sending: Sending): void {
@@ -87,7 +111,7 @@ export class Hearing {
   }
 }
 
-function nameOf({ at }: SimulatedMember): string {
+export function nameOf({ at }: SimulatedMember): string {
   return `m${at}`
 }
 

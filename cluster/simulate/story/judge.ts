@@ -7,6 +7,8 @@
  * 2. While the grant lives and a device has its newest token, every device gets a new token once
  *    the faults stop.
  * 3. After a logout or a removal has reached a device, it serves no older token.
+ *
+ * `call-judge.ts` has the rules for what an application gets while the faults last.
  */
 
 /** A request that the server has processed, so that its refresh token is used up. */
@@ -21,8 +23,10 @@ export interface Use {
 
 interface Grant {
   newest: string
-  /** True once the server has ended it, or the user has asked for that. */
+  /** True once the server has ended it, or a logout has. */
   isOver: boolean
+  /** True once a logout of it has begun. If that fails, it may still have taken effect. */
+  mayBeLoggedOut: boolean
   readonly servedOn: Set<string>
   /** The devices on which a logout has ended it. */
   readonly endedOn: Set<string>
@@ -44,13 +48,21 @@ export class Judge {
   readonly #loggedOut = new Set<string>()
   readonly #removed = new Set<string>()
   /** The refresh tokens that were issued before the faults stopped. */
-  #old = new Set<string>()
+  #old: ReadonlySet<string> = new Set()
 
   /** Call the result when the command ends, with or without success. */
   loginRequested(device: string, newest: string): () => void {
     const replaces = [...this.#grants.values()].filter(({ loggingIn }) => loggingIn === null)
     const [servedOn, endedOn] = [new Set<string>(), new Set<string>()]
-    const grant: Grant = { newest, isOver: false, servedOn, endedOn, loggingIn: device, replaces }
+    const grant: Grant = {
+      newest,
+      isOver: false,
+      mayBeLoggedOut: false,
+      servedOn,
+      endedOn,
+      loggingIn: device,
+      replaces,
+    }
     this.#grants.set(newest, grant)
     return () => (grant.loggingIn = null)
   }
@@ -86,7 +98,7 @@ export class Judge {
    */
   logoutRequested(device: string): () => void {
     const grants = [...this.#grants.values()]
-    for (const grant of grants) grant.isOver = true
+    for (const grant of grants) grant.mayBeLoggedOut = true
     this.#loggedOut.add(device)
     const complete = grants.filter(({ servedOn }) => servedOn.size > 0)
     return () => {
@@ -98,8 +110,10 @@ export class Judge {
   /** The device has told its callers that it is logged out, or that it was removed. */
   reached(device: string, what: "logout" | "removal"): void {
     if (what === "removal") this.#removed.add(device)
-    for (const { endedOn, servedOn } of this.#grants.values())
-      if (servedOn.has(device)) endedOn.add(device)
+    for (const grant of this.#grants.values()) {
+      if (grant.servedOn.has(device)) grant.endedOn.add(device)
+      if (grant.mayBeLoggedOut && what === "logout") grant.isOver = true
+    }
   }
 
   /** Rule 3. A caller got the access token that was issued with `refreshToken`. */
@@ -114,7 +128,7 @@ export class Judge {
   }
 
   faultsStopped(): void {
-    this.#old = new Set(this.#grants.keys())
+    this.#old = this.issued()
   }
 
   /** The newest refresh token of the grant in use, if it works and has reached a device. */
@@ -124,15 +138,49 @@ export class Judge {
     return this.#uses.some((use) => use.successor === newest && this.#isLost(use)) ? null : newest
   }
 
+  /** True if the device needs no new login, because it may serve one that works. */
+  hasLogin(device: string): boolean {
+    return this.working() !== null && !this.#loggedOut.has(device)
+  }
+
+  /** True if no grant is in use, or the server or a logout has ended it. */
+  isOver(): boolean {
+    return this.#inUse?.isOver ?? true
+  }
+
+  /** All refresh tokens so far. */
+  issued(): ReadonlySet<string> {
+    return new Set(this.#grants.keys())
+  }
+
+  /** Returns the same object for all refresh tokens of a login. */
+  loginOf(refreshToken: string): object {
+    return this.#grantOf(refreshToken)
+  }
+
+  /** The logins of which callers have got a token, on the device or on any. */
+  loginsServed(device?: string): readonly object[] {
+    return [...new Set(this.#grants.values())].filter(({ servedOn }) =>
+      device === undefined ? servedOn.size > 0 : servedOn.has(device),
+    )
+  }
+
+  ageOf(refreshToken: string): "newest" | "previous" | "older" | "of another login" {
+    const grant = this.#grantOf(refreshToken)
+    if (grant !== this.#inUse) return "of another login"
+    if (grant.newest === refreshToken) return "newest"
+    const last = this.#uses.find(({ successor }) => successor === grant.newest)
+    return last?.refreshToken === refreshToken ? "previous" : "older"
+  }
+
   /**
    * Rule 2. Returns what the device still lacks, if its callers get the token of `refreshToken`.
    */
   lacks(device: string, refreshToken: string | null): string | null {
-    const working = this.working()
-    if (working === null || this.#loggedOut.has(device)) return null
+    if (!this.hasLogin(device)) return null
     const isNew = refreshToken !== null && !this.#old.has(refreshToken)
     if (isNew && this.#grantOf(refreshToken) === this.#inUse) return null
-    return `rule 2: ${device} gets no new token, although ${working} works`
+    return `rule 2: ${device} gets no new token, although ${this.working()} works`
   }
 
   /** The response may have reached the other devices before the fault. */

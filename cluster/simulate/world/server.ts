@@ -105,6 +105,16 @@ export const NO_SERVER_FAULTS: ServerFaults = {
   isWrong: false,
 }
 
+/** Where real servers differ, apart from their replay policy. */
+export interface ServerHabits {
+  /** All logins of the user share a grant: a login ends the earlier ones, and a revocation all. */
+  readonly hasOneGrant: boolean
+  /** A refresh revokes the previous access token. */
+  readonly revokesPrevious: boolean
+  /** False if the server ignores the revocation of a refresh token that it has replaced. */
+  readonly revokesFamily: boolean
+}
+
 /** Every token begins with this, so that it is recognised wherever it shouldn't be. */
 export const CANARY = "canary-"
 
@@ -147,6 +157,14 @@ export interface SimulatedServer {
   /** The newest refresh token of a family. */
   currentOf(family: number): string
   revoke(family: number): void
+  /** Handles a revocation request (RFC 7009). */
+  revokeToken(refreshToken: string): void
+  /** True if an API accepts the access token at the simulated time `nowMs`. */
+  accepts(accessToken: string, nowMs: number): boolean
+  /** APIs reject this access token from now on. Its grant lives on. */
+  rejectAccessToken(accessToken: string): void
+  /** It can be changed at any time. By default only `revokesFamily` is true. */
+  habits: ServerHabits
   readonly counts: {
     readonly posts: number
     readonly refreshes: number
@@ -177,7 +195,9 @@ class Server implements SimulatedServer {
     sentTwice: number
     revoked: number
   } = { posts: 0, refreshes: 0, rejected: 0, sentTwice: 0, revoked: 0 }
+  habits: ServerHabits = { hasOneGrant: false, revokesPrevious: false, revokesFamily: true }
   readonly #options: SimulatedServerOptions
+  readonly #rejectedAccessTokens = new Set<string>()
   readonly #issued = new Map<string, Issued>()
   readonly #current = new Map<number, string>()
   readonly #revoked = new Set<number>()
@@ -190,6 +210,7 @@ class Server implements SimulatedServer {
   }
 
   mint(nowMs = 0): { accessToken: string; refreshToken: string; family: number } {
+    if (this.habits.hasOneGrant) this.#revokeAll()
     const family = (this.#families += 1)
     const refreshToken = this.#issue(family, null, nowMs)
     return { accessToken: this.#accessToken(refreshToken), refreshToken, family }
@@ -259,6 +280,32 @@ class Server implements SimulatedServer {
 
   revoke(family: number): void {
     this.#revoked.add(family)
+  }
+
+  revokeToken(refreshToken: string): void {
+    const { hasOneGrant, revokesFamily } = this.habits
+    const family = this.familyOf(refreshToken)
+    if (family === null || !(revokesFamily || this.isCurrent(refreshToken))) return
+    if (hasOneGrant) this.#revokeAll()
+    else this.revoke(family)
+  }
+
+  #revokeAll(): void {
+    for (const family of this.#current.keys()) this.revoke(family)
+  }
+
+  accepts(accessToken: string, nowMs: number): boolean {
+    const refreshToken = refreshTokenOf(accessToken)
+    const issued = this.#issued.get(refreshToken)
+    if (issued === undefined || this.#rejectedAccessTokens.has(accessToken)) return false
+    if (nowMs >= issued.issuedAtMs + this.#options.lifetimeSeconds * 1_000) return false
+    return this.habits.revokesPrevious
+      ? this.isCurrent(refreshToken)
+      : !this.isRevoked(issued.family)
+  }
+
+  rejectAccessToken(accessToken: string): void {
+    this.#rejectedAccessTokens.add(accessToken)
   }
 
   #issue(family: number, parent: string | null, issuedAtMs: number): string {

@@ -1,0 +1,196 @@
+/**
+ * Which devices of a household run, where they are, and whether their storage responds. From these
+ * facts alone it knows which devices certainly have a quorum.
+ */
+
+import type { Device } from "./device.ts"
+import type { Household } from "./household.ts"
+
+/** The devices are idle after this time without a message. */
+const IDLE_MS = 3_000
+/** Devices without a quorum are never idle. */
+const IDLE_WAIT_MS = 30_000
+/** Three devices that have been together for this long have a vote each. */
+const VOTES_MS = 600_000
+
+export interface Seen {
+  readonly accessToken: string | null
+  readonly stage: string
+  readonly cause: string | null
+  readonly epoch: number
+  /** Null if it knows of no refresh lock. */
+  readonly holdsLock: boolean | null
+}
+
+export class Surroundings {
+  readonly #home: Household
+  readonly #update: () => void
+  readonly #dismissed = new Set<Device>()
+  readonly #lastSeen = new Map<Device, Seen>()
+  /** The devices that have stayed together since each had a vote. Votes can only move to these. */
+  #stayed: readonly Device[]
+  #togetherSinceMs: number | null = -Infinity
+  #trafficAtMs = 0
+  #hasStorage: boolean
+
+  /** @param update is called before and after each change. */
+  constructor(home: Household, update: () => void) {
+    this.#home = home
+    this.#update = update
+    this.#stayed = home.devices
+    const { storage } = home.world
+    this.#hasStorage = storage !== null
+    if (storage !== null) storage.fault = () => this.#storageFault()
+  }
+
+  #storageFault(): "request lost" | null {
+    this.noteTraffic()
+    return this.#hasStorage ? null : "request lost"
+  }
+
+  get hasStorage(): boolean {
+    return this.#hasStorage
+  }
+
+  /** False once the user has asked for its removal. */
+  isMember(device: Device): boolean {
+    return !this.#dismissed.has(device)
+  }
+
+  areConnected(device: Device, other: Device): boolean {
+    return device.isOn && other.isOn && device.place === other.place
+  }
+
+  hasQuorum(device: Device): boolean {
+    if (!device.isOn || !this.isMember(device)) return false
+    if (this.#hasStorage) return true
+    const { devices } = this.#home
+    if (this.#dismissed.size > 0) return false
+    if (devices.every((other) => this.areConnected(device, other))) return true
+    return this.#stayed.includes(device) && this.#stayed.length > devices.length / 2
+  }
+
+  /** What the application shows now, or showed before its device went off. */
+  lastSeenOn(device: Device): Seen {
+    const last = this.#lastSeen.get(device)
+    if (!device.isOn && last !== undefined) return last
+    const { cause, epoch, holder, stage } = device.status()
+    const { accessToken = null } = device.application.coordinator.token() ?? {}
+    const holdsLock = holder === null ? null : holder === device.member.id
+    return { accessToken, cause, epoch, holdsLock, stage }
+  }
+
+  // -- changes ----------------------------------------------------------------------------------
+
+  dismiss(device: Device): void {
+    this.#change(() => this.#dismissed.add(device))
+  }
+
+  async switchOn(device: Device): Promise<void> {
+    if (device.isOn) return
+    this.#update()
+    if (device.member.asleep) device.wake()
+    else await this.#home.finish(device.start())
+    this.#changed()
+  }
+
+  async quit(device: Device): Promise<void> {
+    await this.#untilIdle()
+    await this.quitNow(device)
+  }
+
+  async quitNow(device: Device): Promise<void> {
+    this.#lastSeen.set(device, this.lastSeenOn(device))
+    this.#update()
+    await this.#home.finish(device.application.session.close())
+    device.losePower()
+    this.#changed()
+  }
+
+  async sleep(device: Device): Promise<void> {
+    await this.#untilIdle()
+    await this.#home.finish(device.application.session.suspend())
+    this.#lastSeen.set(device, this.lastSeenOn(device))
+    this.#change(() => device.sleep())
+  }
+
+  async losePower(device: Device): Promise<void> {
+    await this.#untilIdle()
+    this.losePowerNow(device)
+  }
+
+  losePowerNow(device: Device): void {
+    this.#lastSeen.set(device, this.lastSeenOn(device))
+    this.#change(() => device.losePower())
+  }
+
+  /** Lets a response reach the device's disk and nothing else, and then takes its power. */
+  async losePowerAfterResponse(device: Device): Promise<void> {
+    const [hadStorage, { place }] = [this.#hasStorage, device]
+    this.#hasStorage = false
+    device.place = "nowhere"
+    this.#home.connect()
+    await this.#home.runFor(200)
+    this.#hasStorage = hadStorage
+    device.place = place
+    this.losePowerNow(device)
+  }
+
+  /** The device reaches neither another one nor the storage during the act, and quits after it. */
+  async offlineUntilItQuits(device: Device, act: () => Promise<void>): Promise<void> {
+    const [hadStorage, { place }] = [this.#hasStorage, device]
+    await this.setStorage(false)
+    await this.move(device, "away")
+    await act()
+    await this.quitNow(device)
+    device.place = place
+    await this.setStorage(hadStorage)
+  }
+
+  /** Devices that are away don't reach each other. */
+  async move(device: Device, to: "home" | "away"): Promise<void> {
+    await this.#untilIdle()
+    this.#change(() => (device.place = to === "home" ? to : `place ${device.member.at}`))
+  }
+
+  async setStorage(responds: boolean): Promise<void> {
+    if (this.#home.world.storage === null) return
+    if (!responds) await this.#untilIdle()
+    this.#change(() => (this.#hasStorage = responds))
+  }
+
+  /** Call this for each message and each call to the storage. */
+  noteTraffic(): void {
+    this.#trafficAtMs = this.#home.nowMs
+  }
+
+  /**
+   * A device may have taken the lock for a scheduled refresh, and sent nothing yet. Nobody outside
+   * could tell that it is the holder, so only steps that say so interrupt a refresh.
+   */
+  async #untilIdle(): Promise<void> {
+    const home = this.#home
+    const endMs = home.nowMs + IDLE_WAIT_MS
+    while (home.nowMs < Math.min(this.#trafficAtMs + IDLE_MS, endMs)) await home.runFor(IDLE_MS)
+  }
+
+  #change(change: () => unknown): void {
+    this.#update()
+    change()
+    this.#changed()
+  }
+
+  #changed(): void {
+    const home = this.#home
+    const { devices, nowMs } = home
+    home.connect()
+    if (nowMs - (this.#togetherSinceMs ?? nowMs) >= VOTES_MS) this.#stayed = devices
+    const stayed = this.#stayed
+    this.#stayed = stayed.filter((one) =>
+      stayed.some((other) => other !== one && this.areConnected(one, other)),
+    )
+    const areTogether = devices.every((one) => devices.every((to) => this.areConnected(one, to)))
+    this.#togetherSinceMs = areTogether ? (this.#togetherSinceMs ?? nowMs) : null
+    this.#update()
+  }
+}
