@@ -28,6 +28,8 @@ export async function waitForFirstVotes(
 
 export function areVotesComing(status: ClusterStatus): boolean {
   const { members, storageWitness } = status
+  // The other device may have exited while this one still checks the storage and saves its URL.
+  if (hasVotingStorage(status) && !isAnotherConnected(status)) return storageWitness === "pending"
   if (storageWitness === "ok" && hasVotingStorage(status)) return false
   const devices = members.filter(({ id }) => !isStorageWitness(id))
   const isPair = devices.length === 2 && devices.every(({ capability }) => capability === "full")

@@ -4,7 +4,7 @@ import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
-import { setupState, waitForWitness } from "../../src/session/witness-setup.ts"
+import { areVotesComing, setupState, waitForWitness } from "../../src/session/witness-setup.ts"
 
 /** The desk leads, and is connected to the laptop and the storage. */
 function statusWith(role: "learner" | "voter"): ClusterStatus {
@@ -46,4 +46,18 @@ test("only with two devices is the other one, which leads, known to have the URL
 
   expect(setupState(before, two)).toBe("pending")
   expect(setupState(before, three)).toBe("needs-other-device")
+})
+
+test("after the other device has exited, a pairing waits only for a storage that has its vote", () => {
+  const alone = (role: "learner" | "voter", storageWitness: string): boolean => {
+    const status = statusWith(role)
+    const members = status.members.map((one) => ({ ...one, connected: one.self }))
+    return areVotesComing({ ...status, members, storageWitness })
+  }
+
+  expect(alone("voter", "pending")).toBe(true)
+  expect(alone("voter", "denied")).toBe(false)
+  expect(alone("learner", "pending")).toBe(false)
+  expect(areVotesComing(statusWith("learner"))).toBe(true)
+  expect(areVotesComing(statusWith("voter"))).toBe(false)
 })
