@@ -10,6 +10,7 @@ import { type AddressInfo, createConnection, createServer } from "node:net"
 import { Duplex } from "node:stream"
 import { callbackify } from "node:util"
 import type { Connection, Libp2p, Stream } from "@libp2p/interface"
+import { warnOnce } from "../http/warn-once.ts"
 import { parseTcpHostAndPort } from "./tcp-address.ts"
 import { stepSignal } from "./timeouts.ts"
 import { HandshakeLimits, type ReceiveLimit } from "./gater.ts"
@@ -26,6 +27,9 @@ export const RELAY_PROTOCOL = "/quorate-relay/1"
 export const RELAYED_PROTOCOL = "/quorate-relayed/1"
 
 const KEY_BYTES = 32
+const NOT_LISTENING =
+  "a relay can't pass a connection to this member, because it listens nowhere, so two such " +
+  'members never connect: set `cluster.listen` to ["127.0.0.1:0"] instead of []'
 
 /**
  * Asks a relay for a connection to a member.
@@ -155,10 +159,11 @@ export class Relays {
     const bring = (stream: Stream, { remotePeer }: Connection): void => {
       const endpoint = parseTcpHostAndPort(door())
       const relay = this.#neighbours.get(remotePeer.toString())
-      const isRelay = endpoint !== null && relay?.listed && relay.link?.relays
+      const isRelay = relay?.listed && relay.link?.relays
+      if (isRelay && endpoint === null) warnOnce(NOT_LISTENING, "QUORATE_RELAY_UNUSABLE")
       // All relayed connections seem to come from this machine itself. Without a limit of their own
       // they could use up the handshakes of the members that really are on this machine.
-      if (isRelay && this.#relayedConnections.allow(relay.key, RELAYED_COST))
+      if (isRelay && endpoint !== null && this.#relayedConnections.allow(relay.key, RELAYED_COST))
         connectStreams(duplexOf(stream), createConnection(endpoint).unref())
       else stream.abort(new Error("not from there"))
     }

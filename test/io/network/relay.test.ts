@@ -1,6 +1,6 @@
 import os from "node:os"
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { RELAY_PROTOCOL } from "../../../src/io/network/relay.ts"
 import type { P2pOptions } from "../../../src/io/network/options.ts"
@@ -52,6 +52,25 @@ test("two members that cannot connect to each other talk through a relaying one,
   expect(relay.seen.filter((line) => line.startsWith("a.0"))).toEqual([])
   await relay.transport.close()
   expect(await until(() => first.seen.includes("down b.0"))).toBe(true)
+})
+
+test("members that listen nowhere say that the relay can't connect them", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  const members = await Promise.all([testMember("r"), testMember("a"), testMember("b")])
+  const [r, a, b] = members as [TestMember, TestMember, TestMember]
+  const relay = { ...(await onlyKnowingRelay(r, members)), listen: [r.address], relays: true }
+  await using _ = await startMember(relay)
+  const start = async (one: TestMember) =>
+    startMember({ ...(await onlyKnowingRelay(one, members)), listen: [], whereabouts })
+  await using _first = await start(a)
+  await using _second = await start(b)
+
+  await vi.waitFor(() =>
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining("cluster.listen"), {
+      code: "QUORATE_RELAY_UNUSABLE",
+    }),
+  )
 })
 
 test("a member that does not relay passes no connection on", async () => {
