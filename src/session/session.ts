@@ -24,12 +24,13 @@ import type {
   RecoverPreview,
   ExportTarget,
 } from "../core/ports/commands.ts"
+import type { BucketKeys } from "../core/ports/witness-storage.ts"
 import type { Epoch } from "../core/refresh/types.ts"
 import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
-import { checkGetTokenOptions, checkLoginOptions } from "./check-options.ts"
+import { checkGetTokenOptions, checkLoginOptions, parseSignalOption } from "./check-options.ts"
 import type { ServedInvitation } from "./device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
-import { keepAliveDuring } from "./keep-alive.ts"
+import { keepAliveDuring, raceWithAbort } from "./keep-alive.ts"
 import { obtainIdToken } from "./id-token.ts"
 import type * as InteractiveLogin from "./login/log-in.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
@@ -45,6 +46,7 @@ import {
 import type { KnownProvider } from "./profile/inspect.ts"
 import { removeAbsent } from "./remove-absent.ts"
 import { membersWithUnknownInviter, removeInvited } from "./remove-invited.ts"
+import { SharedCalls } from "./shared-calls.ts"
 import type { FallbackCoordinator } from "./standby/coordinator.ts"
 import { loginRequired } from "./token-errors.ts"
 import { TokenSession } from "./tokens.ts"
@@ -85,6 +87,10 @@ export interface SessionDependencies {
   readonly sharedSecret?: () => string | null
   /** The origins that may get the token from `fetch`. Any origin if absent. */
   readonly origins?: Origins
+  /** The application's keys for the bucket of a storage witness. */
+  readonly witnessKeys?: BucketKeys | undefined
+  /** See `StatusFeed`. */
+  readonly startingMs?: number | undefined
   /** Set if the tokens come through a gateway, because this program isn't a member. */
   readonly via?: "gateway"
   /**
@@ -115,7 +121,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   readonly #parts: SessionDependencies
   readonly #inbox = new RedirectInbox()
   readonly #answers = new AnswerQueue()
+  readonly #calls = new SharedCalls()
   readonly #closing = new AbortController()
+  #lastRevoked: readonly number[] = []
 
   constructor(parts: SessionDependencies) {
     super(parts)
@@ -304,9 +312,16 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   logout(options: LogoutOptions): Promise<Pick<Removal, "revoked">>
   async logout({ revoke }: Partial<LogoutOptions> = {}): Promise<Pick<Removal, "revoked"> | void> {
     const asks = revoke === "own" ? this.#parts.coordinator.token()?.isOwn : revoke
-    if (asks) return { revoked: await this.#run("revoke", {}) }
+    if (asks) return { revoked: await this.#revoke() }
     await this.#run("logout", {})
     return { revoked: null }
+  }
+
+  /** A second click finds no token. But a login that came in between needs its own revocation. */
+  #revoke(): Promise<boolean> {
+    const token = this.#parts.coordinator.token()
+    if (token !== null) this.#lastRevoked = [token.epoch, token.generation]
+    return this.#calls.share(["revoke", this.#lastRevoked], () => this.#run("revoke", {}))
   }
 
   async takeOver(
@@ -317,7 +332,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     return this.#run("take-over", { preview: options.preview ?? false })
   }
 
-  async recover(options: RecoverOptions = {}): Promise<RecoverPreview> {
+  recover(options: RecoverOptions = {}): Promise<RecoverPreview> {
+    return this.#calls.share(["recover", options], () => this.#recover(options))
+  }
+
+  async #recover(options: RecoverOptions): Promise<RecoverPreview> {
     const { newLogin, preview = false } = options
     const { coordinator } = this.#parts
     const before = coordinator.status()
@@ -337,13 +356,17 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     return this.#run("harden", { preview: options.preview ?? false })
   }
 
-  async setWitnessStorage(url: string): Promise<void> {
+  async setWitnessStorage(
+    url: string,
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<void> {
+    this.alive(options)
+    const { signal } = this.#untilClosed({ signal: parseSignalOption(options) })
+    signal.throwIfAborted()
     const before = this.status()
-    await this.#run("witness-storage", witnessRequest(url))
-    const { signal } = this.#closing
-    return keepAliveDuring(waitForWitness(this, before, signal)).finally(() =>
-      signal.throwIfAborted(),
-    )
+    const request = witnessRequest(url, this.#parts.witnessKeys)
+    const setup = raceWithAbort(this.#parts.coordinator.run("witness-storage", request), signal)
+    await keepAliveDuring(setup.then(() => waitForWitness(this, before, signal)))
   }
 
   async invite(options: InviteOptions = {}): Promise<OpenInvitation> {
@@ -382,10 +405,14 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   leave(): Promise<void> {
-    return this.#run("leave", {})
+    return this.#calls.share(["leave"], () => this.#run("leave", {}))
   }
 
-  async removeMember(id: string, options: RemovalOptions = {}): Promise<Removal> {
+  removeMember(id: string, options: RemovalOptions = {}): Promise<Removal> {
+    return this.#calls.share(["remove", id, options], () => this.#removeMember(id, options))
+  }
+
+  async #removeMember(id: string, options: RemovalOptions): Promise<Removal> {
     this.alive()
     const { coordinator } = this.#parts
     const { compromised = false, holderIsGone = compromised } = options

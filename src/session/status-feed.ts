@@ -10,9 +10,16 @@ import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../core/ports
 import { isSameStage, isStatusNews } from "../core/status/compare.ts"
 import { BAD_NEWS_AFTER_MS, isBadNews } from "../core/status/bad-news.ts"
 
+const WORKING: ReadonlySet<string> = new Set(["ok", "pending"])
+
 interface StatusSource {
   readonly clock: Clock
   readonly coordinator: Pick<Coordinator, "status" | "watchStatus">
+  /**
+   * For this long after the start, in ms, a quorum that wasn't found yet has the cause `starting`.
+   * The user would otherwise be asked to open a device that is already running. @defaultValue 0
+   */
+  readonly startingMs?: number | undefined
 }
 
 export class StatusFeed extends Announcer<ClusterStatus> {
@@ -25,15 +32,17 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #nextLook: { readonly atMs: number; readonly cancel: () => void } | null = null
   #badNewsSinceMs: number | null = null
   #unwatch: (() => void) | undefined
+  #startsUntilMs: number
   #isClosed = false
 
   constructor(source: StatusSource) {
     super()
     this.#source = source
+    this.#startsUntilMs = source.clock.nowMs() + (source.startingMs ?? 0)
   }
 
   current(): ClusterStatus {
-    const status = this.#source.coordinator.status()
+    const status = this.#read()
     // Time alone may have changed it. No listener is called here, because a window may be drawing.
     if (this.isHeard && isStatusNews(this.#announced, status)) this.#lookIn(0)
     return this.#snapshotOf(status)
@@ -42,11 +51,12 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   override subscribe(listener: (status: ClusterStatus) => void): () => void {
     const { coordinator } = this.#source
     if (!this.isHeard && !this.#isClosed) {
-      this.#announced = coordinator.status()
+      this.#announced = this.#read()
       this.#hasAnnounced = false
       this.#unwatch = coordinator.watchStatus?.(() => this.#lookIn(0))
     }
     const unsubscribe = super.subscribe(listener)
+    if (this.#announced !== null) this.#lookLater(this.#announced)
     return () => {
       unsubscribe()
       if (!this.isHeard) this.#stop()
@@ -55,15 +65,25 @@ export class StatusFeed extends Announcer<ClusterStatus> {
 
   /** Call this with each event of the coordinator. */
   notify(event: CoordinatorEvent): void {
-    if (!this.isHeard) return
     if (event.type !== "status") return this.#lookIn(0)
-    if (!this.#hasAnnounced || isStatusNews(this.#announced, event.status))
-      this.#announce(event.status)
+    const status = this.#read(event.status)
+    if (!this.isHeard) return
+    if (!this.#hasAnnounced || isStatusNews(this.#announced, status)) this.#announce(status)
   }
 
   close(): void {
     this.#isClosed = true
     this.#stop()
+  }
+
+  #read(status: ClusterStatus = this.#source.coordinator.status()): ClusterStatus {
+    if (status.quorum) this.#startsUntilMs = -Infinity
+    const leftMs = this.#startsUntilMs - this.#source.clock.nowMs()
+    const { cause, standby, storageWitness = "ok" } = status
+    const isExplained = standby === "active" || standby === "needed" || !WORKING.has(storageWitness)
+    if (leftMs <= 0 || cause !== "no_quorum" || isExplained) return status
+    const { stopsAt: _, ...rest } = status
+    return { ...rest, cause: "starting" }
   }
 
   #stop(): void {
@@ -83,9 +103,9 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   }
 
   #look(): void {
-    const { clock, coordinator } = this.#source
+    const { clock } = this.#source
     this.#nextLook = null
-    const status = coordinator.status()
+    const status = this.#read()
     if (isBadNews(status) && !isSameStage(this.#announced, status)) {
       const leftMs = (this.#badNewsSinceMs ??= clock.nowMs()) + BAD_NEWS_AFTER_MS - clock.nowMs()
       if (leftMs > 0) return this.#lookIn(leftMs)
@@ -94,21 +114,23 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     // A caller may have read a status that has passed before it was announced.
     const isShown = !isStatusNews(this.#snapshot?.read ?? status, status)
     if (!isShown || isStatusNews(this.#announced, status)) this.#announce(status)
-    else this.#awaitSuccessor(status)
+    else this.#lookLater(status)
   }
 
   #announce(status: ClusterStatus): void {
     this.#announced = status
     this.#hasAnnounced = true
     this.#badNewsSinceMs = null
-    this.#awaitSuccessor(status)
+    this.#lookLater(status)
     this.emit(this.#snapshotOf(status))
   }
 
-  /** No event marks the time from which another device could carry on. */
-  #awaitSuccessor({ ifClosed }: ClusterStatus): void {
-    const leftMs = (ifClosed?.from ?? 0) - this.#source.clock.wallMs()
-    if (leftMs > 0) this.#lookIn(leftMs + 1)
+  /** No event marks the end of the start, or the time from which another device could carry on. */
+  #lookLater({ cause, ifClosed }: ClusterStatus): void {
+    const { clock } = this.#source
+    const startingMs = cause === "starting" ? this.#startsUntilMs - clock.nowMs() : 0
+    for (const leftMs of [startingMs, (ifClosed?.from ?? 0) - clock.wallMs()])
+      if (leftMs > 0) this.#lookIn(leftMs + 1)
   }
 
   #snapshotOf(status: ClusterStatus): ClusterStatus {

@@ -41,7 +41,7 @@ const TIMEOUT_MS = 30_000
  */
 const USED_EVERY_MS = 5_000
 
-type Parts = FeedParts & Pick<SessionDependencies, "origins" | "via">
+type Parts = FeedParts & Pick<SessionDependencies, "origins" | "startingMs" | "via">
 
 /** The part of a session that has `getToken` and the events. `session.ts` adds the commands. */
 export class TokenSession {

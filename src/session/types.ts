@@ -276,14 +276,19 @@ export interface Session {
    * witness again that was removed. Waits up to a minute until two devices and the storage vote,
    * unless another device has to join or to get the URL first. The setup is complete once
    * `status().members` has three voters. Until then, `describeStage(status()).advice` says which
-   * device is needed.
+   * device is needed. A call with another URL replaces one that is still checking its storage.
    *
+   * @param options.signal ends the wait. A storage that passes its check is still used.
    * @throws QuorateError `INVALID_OPTIONS` if the storage is unsuitable or denies access;
    *   `STORE_UNREACHABLE`; `ALREADY_INITIALIZED` if the witness is at another URL; `UPDATE_NEEDED`,
    *   which lists the outdated devices; `DECLINED` if this isn't a full member; `NO_QUORUM` if the
-   *   minute isn't enough. The URL then stays saved, and the setup continues.
+   *   minute isn't enough. The URL then stays saved, and the setup continues; `CLOSED` if the call was
+   *   replaced; the signal's reason.
    */
-  setWitnessStorage(url: string): Promise<void>
+  setWitnessStorage(
+    url: string,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): Promise<void>
   /**
    * Creates a single-use ticket, and admits the device that passes it to `joinCluster`.
    *

@@ -9,6 +9,8 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { type ClusterStatus, describeStage, joinCluster, type Session } from "../../src/index.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
+import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
+import { StatusFeed } from "../../src/session/status-feed.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 const listen = ["127.0.0.1:0"]
@@ -103,4 +105,24 @@ test("a caller that changes or freezes its status causes no new one", async () =
   status.members.forEach(Object.freeze)
 
   expect(session.status()).toBe(status)
+})
+
+test("after a start, the user is asked for another device only once the search is over", () => {
+  const cutOff = {
+    ...INITIAL_CLUSTER_STATUS,
+    stage: "ready",
+    cause: "no_quorum",
+    stopsAt: 9,
+  } as const
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const coordinator = { status: () => cutOff }
+  const feed = new StatusFeed({ clock: systemClock, coordinator, startingMs: 5_000 })
+  const events: ClusterStatus[] = []
+  feed.subscribe((status) => events.push(status))
+
+  expect(describeStage(feed.current())).toMatchObject({ title: "Ready", action: null })
+  vi.runAllTimers()
+
+  expect(events).toEqual([cutOff])
 })

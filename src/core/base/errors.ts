@@ -70,6 +70,8 @@ export type ErrorCode =
   | "INTERNAL" // A bug in quorate. Please report it.
 
 const BRAND: unique symbol = Symbol.for("quorate.error")
+/** Begins the last line of an error's stack. See `error-facts.ts`. */
+export const FACTS_PREFIX = "\n    quorate: "
 
 /** The global `Response`, which this layer is compiled without. */
 // oxlint-disable-next-line no-restricted-globals -- only its type is used
@@ -121,6 +123,8 @@ export class QuorateError extends Error {
     if (options.statusCause !== undefined) this.statusCause = options.statusCause
     if (options.problem !== undefined) this.problem = options.problem
     Object.defineProperty(this, BRAND, { value: true })
+    const { problem, statusCause } = options
+    this.stack += FACTS_PREFIX + JSON.stringify({ code, kind, statusCause, problem })
   }
 }
 

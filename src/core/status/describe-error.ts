@@ -4,15 +4,16 @@
  * developers.
  */
 
+import { type ErrorFacts, factsOf } from "../base/error-facts.ts"
+import { errorCauseChain, errorCodeOrNull, type ErrorCode } from "../base/errors.ts"
 import {
-  errorCauseChain,
-  errorCodeOrNull,
-  type ErrorCode,
-  isQuorateError,
-  type QuorateError,
-} from "../base/errors.ts"
-import { describePageStage, causeInSentence, reasonOf, type StageDescription } from "./describe.ts"
-import { type OwnTexts, type Reason, pageTexts } from "./texts.ts"
+  causeInSentence,
+  describePageStage,
+  describeStorageFailure,
+  reasonOf,
+  type StageDescription,
+} from "./describe.ts"
+import { type OwnTexts, type Reason, pageTexts, stageTexts } from "./texts.ts"
 
 /** The sentence for each error code. Null if the title says enough. */
 const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
@@ -26,7 +27,7 @@ const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
   NO_ID_TOKEN: null,
   TARGET_UNKNOWN: "settings",
   TARGET_REFUSED: "request_refused",
-  PENDING_REFRESH: "late",
+  PENDING_REFRESH: null,
   TIMEOUT: "late",
   NO_QUORUM: "no_quorum",
   HOST_BUSY: "host_silent",
@@ -41,7 +42,7 @@ const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
   UPDATE_NEEDED: "update_needed",
   KEY_UNUSABLE: "files",
   KEYCHAIN_LOCKED: "keychain",
-  KEYCHAIN_UNAVAILABLE: "keychain",
+  KEYCHAIN_UNAVAILABLE: "keychain_unavailable",
   NOT_A_MEMBER: "removed",
   HOLDS_TURN: "holds_turn",
   LAST_VOTER: "last_device",
@@ -59,6 +60,15 @@ const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
   INTERNAL: "defect",
 }
 
+/** The values of `problem` that have a sentence of their own. The others are of a storage. */
+const SETUP_PROBLEMS: readonly Reason[] = [
+  "has_login",
+  "old_login_pending",
+  "profile_open",
+  "storage_elsewhere",
+  "storage_url",
+]
+
 /**
  * Errors that the user doesn't have to see, because the application has cancelled the work itself,
  * or a response is on its way.
@@ -66,15 +76,27 @@ const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
 const ERRORS_NOT_SHOWN: ReadonlySet<string> = new Set(["CLOSED", "PENDING_REFRESH", "AbortError"])
 
 /** After these errors the session still waits for a token. */
-const ERRORS_WHILE_WAITING: ReadonlySet<ErrorCode> = new Set(["TIMEOUT", "NO_VALID_TOKEN"])
+const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_TOKEN"])
 
 /**
- * Describes an error, and what the user can do about it. Accepts any error. If the error isn't
- * quorate's, its message may contain a secret, so only its system error code is used, such as
- * `ECONNREFUSED`.
+ * Describes an error, and what the user can do about it. Accepts any error, and a copy made by JSON
+ * or `structuredClone`. If the error isn't quorate's, its message may contain a secret, so only its
+ * system error code is used, such as `ECONNREFUSED`.
  */
 export function describeError(error: unknown, own: OwnTexts = {}): StageDescription {
-  const known = isQuorateError(error) ? error : null
+  const description = describePageError(error, own)
+  const { problem } = factsOf(error) ?? {}
+  const texts = stageTexts("en", own)
+  if (problem === undefined || !Object.hasOwn(texts.storageProblems, problem)) return description
+  return { ...description, ...describeStorageFailure(problem, texts) }
+}
+
+/**
+ * Describes an error, and what the user of a web page can do about it. If the error isn't
+ * quorate's, its message may contain a secret, so only its system error code is used.
+ */
+export function describePageError(error: unknown, own: OwnTexts = {}): StageDescription {
+  const known = factsOf(error)
   const texts = pageTexts("en", own)
   const { statusCause } = known ?? {}
   if (known !== null && statusCause !== undefined) {
@@ -88,8 +110,8 @@ export function describeError(error: unknown, own: OwnTexts = {}): StageDescript
   const causes = errorCauseChain(error)
   const cause =
     known === null ? (causes.map(errorCodeOrNull).find(Boolean) ?? null) : known.code.toLowerCase()
-  const reason = known === null ? foreignReason(cause) : (REASONS[known.code] ?? null)
-  const silent = ERRORS_NOT_SHOWN.has(known?.code ?? causes[0]?.name ?? "")
+  const reason = known === null ? foreignReason(causes, cause) : ownReason(known)
+  const silent = ERRORS_NOT_SHOWN.has(known?.code ?? causes[0]?.name ?? "") && reason !== "late"
   const fill = (text: string): string => text.replaceAll("{code}", causeInSentence(cause))
   return {
     silent,
@@ -99,13 +121,21 @@ export function describeError(error: unknown, own: OwnTexts = {}): StageDescript
   }
 }
 
-function titleOfError(error: QuorateError | null): "failed" | "login" | "relogin" | "removed" {
+function titleOfError(error: ErrorFacts | null): "failed" | "login" | "relogin" | "removed" {
   if (error?.code === "NOT_INITIALIZED") return "login"
   if (error?.code === "NOT_A_MEMBER" && error.kind === "refused") return "removed"
   return error?.kind === "login" ? "relogin" : "failed"
 }
 
-function foreignReason(code: string | null): Reason {
+/** The code may be one of a newer release. */
+function ownReason({ code, problem }: ErrorFacts): Reason | null {
+  const usual = Object.hasOwn(REASONS, code) ? REASONS[code as ErrorCode] : "other"
+  return SETUP_PROBLEMS.find((one) => one === problem) ?? usual
+}
+
+function foreignReason(causes: readonly Error[], code: string | null): Reason {
+  // This is the reason of `AbortSignal.timeout`. Node's own functions wrap it in an `AbortError`.
+  if (causes.some(({ name }) => name === "TimeoutError")) return "late"
   const reason = code === null ? "other" : reasonOf("connecting", code)
   return reason === "other" ? "defect" : reason
 }

@@ -159,7 +159,19 @@ function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string
   return text === null ? null : fill(text, placeholdersOf(status, advice, texts))
 }
 
-function storageDetail(status: StageStatus, problem: string, texts: AllStageTexts): string {
+/** Describes why the setup of a storage witness has failed. */
+export function describeStorageFailure(
+  problem: string,
+  texts: AllStageTexts,
+): Pick<StageDescription, "action" | "detail"> {
+  return { detail: storageDetail({}, problem, texts), action: storageAction(problem, texts) }
+}
+
+function storageDetail(
+  status: Pick<StageStatus, "storageWitnessDetail">,
+  problem: string,
+  texts: AllStageTexts,
+): string {
   const [cause] = describeStorageProblem(problem, texts.storageProblems)
   const said = status.storageWitnessDetail
   return fill(texts.storageDetail, { cause: said === undefined ? cause : `${cause} (${said})` })

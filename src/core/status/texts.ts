@@ -89,9 +89,20 @@ const SETUP: Readonly<Record<Language, typeof EN_SETUP>> = {
   "zh-Hans": ZH_HANS_SETUP,
 }
 
-/** Returns the texts of a language, with the application's replacements applied. */
-export function stageTexts(language: Language = "en", own: OwnTexts = {}): AllStageTexts {
-  const setup = SETUP[language]
+/** Also reads the POSIX form, such as `zh_CN.UTF-8`. There are no texts in Traditional Chinese. */
+function languageOf(locale: string): Language {
+  const [language, next = ""] = String(locale)
+    .toLowerCase()
+    .split(/[-_.@]/)
+  return language === "zh" && !["hant", "tw", "hk", "mo"].includes(next) ? "zh-Hans" : "en"
+}
+
+/**
+ * Returns the texts for a locale such as `zh-CN`, with the application's replacements applied. They
+ * are in English unless the locale uses Simplified Chinese.
+ */
+export function stageTexts(language = "en", own: OwnTexts = {}): AllStageTexts {
+  const setup = SETUP[languageOf(language)]
   return {
     ...setup,
     ...pageTexts(language, own),
@@ -100,9 +111,9 @@ export function stageTexts(language: Language = "en", own: OwnTexts = {}): AllSt
   }
 }
 
-/** Returns a web page's texts in a language, with the application's replacements applied. */
-export function pageTexts(language: Language = "en", own: OwnTexts = {}): PageTexts {
-  const texts = TEXTS[language]
+/** Returns a web page's texts for a locale, with the application's replacements applied. */
+export function pageTexts(language = "en", own: OwnTexts = {}): PageTexts {
+  const texts = TEXTS[languageOf(language)]
   const noActions = Object.keys(texts.details).map((reason) => [reason, null])
   return {
     ...texts,

@@ -1,10 +1,20 @@
 /** What the setup of a bucket takes from the environment of the process that asks for it. */
 
+import { usageError } from "../../core/base/errors.ts"
 import type { BucketKeys } from "../../core/ports/witness-storage.ts"
 
 /** Returns the argument of the command `witness-storage`. The member has another environment. */
-export function witnessRequest(url: string): { url: string; keys?: BucketKeys } {
-  const keys = isBucket(url) ? environmentKeys() : null
+export function witnessRequest(
+  url: string,
+  given?: BucketKeys,
+): { url: string; keys?: BucketKeys } {
+  // An IPC client hasn't checked its options.
+  if (given !== undefined && !fitsIntoHeaders(given))
+    throw usageError(
+      "INVALID_OPTIONS",
+      "cluster.witnessKeys: must be printable ASCII without spaces",
+    )
+  const keys = isBucket(url) ? (given ?? environmentKeys()) : null
   return { url: withEnvironment(url), ...(keys && { keys }) }
 }
 
@@ -17,8 +27,12 @@ export function environmentKeys(): BucketKeys | null {
   const { AWS_SESSION_TOKEN: sessionToken } = process.env
   if (!accessKeyId || !secretAccessKey) return null
   const keys = { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) }
-  // An error about an invalid header would quote its value.
-  return /^[!-~]+$/.test(accessKeyId + (sessionToken ?? "")) ? keys : null
+  return fitsIntoHeaders(keys) ? keys : null
+}
+
+/** An error about an invalid header would quote its value. */
+function fitsIntoHeaders({ accessKeyId, sessionToken = "" }: BucketKeys): boolean {
+  return /^[!-~]+$/.test(accessKeyId + sessionToken)
 }
 
 /**

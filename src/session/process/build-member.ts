@@ -263,7 +263,7 @@ function withStorage(
 ): ClusterCoordinatorOptions {
   const url = settings.cluster.witnessStorage ?? null
   return {
-    ...(witness?.useWitnessStorage(member, atRest, url) ?? member),
+    ...(witness?.useWitnessStorage(member, atRest, url, settings.cluster.witnessKeys) ?? member),
     setUpStorage: async (self, given, keys) =>
       (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, given, keys),
   }

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { QuorateError, usageError } from "../../core/base/errors.ts"
+import { QuorateError } from "../../core/base/errors.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import {
   type BucketKeys,
@@ -21,7 +21,6 @@ import {
   isBucket,
   withEnvironment,
 } from "../../io/witness-storage/bucket-environment.ts"
-import { verifyCompareAndSwap } from "../../io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../io/witness-storage/git.ts"
 import { pathWarning, throwIfSynced } from "../../io/witness-storage/local-path.ts"
 import { withRateLimitRetries } from "../../io/witness-storage/rate-limit.ts"
@@ -31,6 +30,7 @@ import { WitnessRunnerView } from "../../member/storage-witness/device-view.ts"
 import { writeNote } from "../../member/storage-witness/note.ts"
 import { withStorageWitness } from "../../member/storage-witness/storage-witness.ts"
 import type { MemberOptions } from "../../member/types.ts"
+import { checkAlone, runLatestSetup } from "./storage-checks.ts"
 
 type Device = Pick<MemberOptions, "crypto" | "founders" | "self" | "storage">
 
@@ -48,18 +48,22 @@ const CALL_MS = 20_000
  * Returns the options of a member that runs the storage witness.
  *
  * @param given the URL in the application's options. If null, the profile has one.
+ * @param givenKeys the keys in those options. They are saved once they have worked, so that the
+ *   profile's other processes can use the bucket too.
  */
 export function useWitnessStorage<T extends MemberOptions>(
   options: T,
   atRest: AtRestCipher,
   given: string | null,
+  givenKeys?: BucketKeys,
 ): T {
   const saved = savedUrl(options, atRest)
   const url = given === null ? saved : completeUrl(given)
   if (url === null) return options
   const closing = new AbortController()
-  const keys = knownKeys(url, options, atRest)
-  const { object, probe } = objectsAt(url, keys, options, closing.signal)
+  const keys = givenKeys === undefined ? knownKeys(url, options, atRest) : () => [givenKeys]
+  let hasNewKeys = isBucket(url) && !areKeysSaved({ url, keys: givenKeys }, options, atRest)
+  const { object, checkProbe } = objectsAt(url, keys, options, closing.signal)
   let isChecked = url === saved
   let warning: StorageWarning | undefined
   if (!isChecked) writeNote(options.storage, { isNewUrl: true, mayAdd: true })
@@ -72,11 +76,13 @@ export function useWitnessStorage<T extends MemberOptions>(
     async read() {
       if (!isChecked) {
         throwIfSynced(url)
-        await verifyCompareAndSwap(probe)
+        await checkProbe()
         saveUrl(url, options, atRest)
         isChecked = true
       }
       const found = await object.read()
+      if (hasNewKeys) saveKeys({ url, keys: givenKeys }, options, atRest)
+      hasNewKeys = false
       // Not earlier, because a network drive that doesn't respond would block this process.
       warning ??= pathWarning(url)
       return found
@@ -90,6 +96,7 @@ export function useWitnessStorage<T extends MemberOptions>(
  * again.
  *
  * @param keys those of the process that has asked for the setup.
+ * @returns false if the member already uses them.
  * @throws QuorateError as the command `witness-storage` describes.
  */
 export async function setUpWitnessStorage(
@@ -97,18 +104,28 @@ export async function setUpWitnessStorage(
   atRest: AtRestCipher,
   given: string,
   keys?: BucketKeys,
-): Promise<void> {
+): Promise<boolean> {
+  const request = { url: completeUrl(given), keys }
+  return runLatestSetup(member, request, (replaced) => setUp(member, atRest, request, replaced))
+}
+
+async function setUp(
+  member: Member,
+  atRest: AtRestCipher,
+  { keys, url }: SavedKeys,
+  replaced: AbortSignal,
+): Promise<boolean> {
   const { context } = member
-  const url = completeUrl(given)
   const device = new WitnessRunnerView(member)
   device.throwUnlessReady()
   const isNewUrl = url !== savedUrl(context, atRest)
   const check = async (candidates: () => readonly BucketKeys[]): Promise<void> => {
     const closing = new AbortController()
-    const { object, probe } = objectsAt(url, candidates, context, closing.signal)
+    const ended = AbortSignal.any([closing.signal, replaced])
+    const { object, checkProbe } = objectsAt(url, candidates, context, ended)
     try {
       if (isNewUrl) throwIfSynced(url)
-      await verifyCompareAndSwap(probe)
+      await checkProbe()
       if (isNewUrl && device.hasVotingWitness && (await object.read()) === null) throw elsewhere()
     } finally {
       closing.abort()
@@ -129,16 +146,21 @@ export async function setUpWitnessStorage(
     .catch((error: unknown) => {
       throw error instanceof StorageError ? publicError(error) : error
     })
+  replaced.throwIfAborted()
+  const isRunning = device.witness !== null && member.status().storageWitness === "ok"
+  if (isRunning && !isNewUrl && areKeysSaved({ url, keys: newKeys }, context, atRest)) return false
   writeNote(context.storage, { mayAdd: true, ...(isNewUrl && { isNewUrl }) })
   if (isNewUrl || newKeys !== undefined) saveKeys({ url, keys: newKeys }, context, atRest)
   saveUrl(url, context, atRest)
+  return true
 }
 
 function completeUrl(given: string): string {
   const url = withEnvironment(given)
   if (isWitnessUrl(url)) return url
   const hint = isBucket(url) ? "an endpoint needs https, unless it is on this machine" : undefined
-  throw usageError("INVALID_OPTIONS", `the URL of a storage witness ${WITNESS_URL_RULE}`, hint)
+  const message = `the URL of a storage witness ${WITNESS_URL_RULE}`
+  throw new QuorateError("INVALID_OPTIONS", "usage", message, { hint, problem: "storage_url" })
 }
 
 /** The names are hashes, so several logins can share a storage, which learns no ID from them. */
@@ -147,7 +169,7 @@ function objectsAt(
   keys: () => readonly BucketKeys[],
   { crypto, founders: { clusterId }, self }: Device,
   closing: AbortSignal,
-): Readonly<Record<"object" | "probe", WitnessStorage>> {
+): { readonly object: WitnessStorage; readonly checkProbe: () => Promise<void> } {
   const nameOf = (what: string): string =>
     Buffer.from(crypto.digest(`storage witness ${what}`), "base64url").toString("hex")
   const deadline = (): AbortSignal => {
@@ -162,9 +184,10 @@ function objectsAt(
         : gitStorage(url, name, deadline, { closing }),
       closing,
     )
+  const probe = `check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`
   return {
     object: open(nameOf(clusterId)),
-    probe: open(`check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`),
+    checkProbe: () => checkAlone(`${url} ${probe}`, open(probe)),
   }
 }
 
@@ -172,19 +195,27 @@ function objectsAt(
  * The saved keys come first, because those in the environment are often for another account. They
  * count only for the URL that they were saved with, which 0.7.0 changes without them.
  */
-function knownKeys(
-  url: string,
-  { storage }: Device,
-  atRest: AtRestCipher,
-): () => readonly BucketKeys[] {
-  const sealed = storage.readBlob(KEYS_BLOB) ?? new Uint8Array()
-  const text = sealed.length === 0 ? "null" : Buffer.from(atRest.open(sealed, KEYS_BLOB)).toString()
-  const saved = JSON.parse(text) as SavedKeys | null
-  const own = saved?.url === url ? saved.keys : undefined
+function knownKeys(url: string, device: Device, atRest: AtRestCipher): () => readonly BucketKeys[] {
+  const own = savedKeys(url, device, atRest)
   return () => {
     const other = environmentKeys()
     return [own ?? null, isDeepStrictEqual(other, own) ? null : other].filter((one) => one !== null)
   }
+}
+
+function savedKeys(url: string, { storage }: Device, atRest: AtRestCipher): BucketKeys | undefined {
+  const sealed = storage.readBlob(KEYS_BLOB) ?? new Uint8Array()
+  const text = sealed.length === 0 ? "null" : Buffer.from(atRest.open(sealed, KEYS_BLOB)).toString()
+  const saved = JSON.parse(text) as SavedKeys | null
+  return saved?.url === url ? saved.keys : undefined
+}
+
+/** Also true if there are no keys to save. */
+function areKeysSaved({ keys, url }: SavedKeys, device: Device, atRest: AtRestCipher): boolean {
+  if (keys === undefined) return true
+  const saved = savedKeys(url, device, atRest)
+  const fields = ["accessKeyId", "secretAccessKey", "sessionToken"] as const
+  return fields.every((field) => saved?.[field] === keys[field])
 }
 
 function saveKeys(saved: SavedKeys, { storage }: Device, atRest: AtRestCipher): void {
@@ -202,11 +233,10 @@ function saveUrl(url: string, { storage }: Device, atRest: AtRestCipher): void {
 
 function elsewhere(): QuorateError {
   const message = "this login already has a storage witness, but not at this URL"
-  return usageError(
-    "ALREADY_INITIALIZED",
-    message,
-    "use the same URL as on the other device, or remove the member `storage` first",
-  )
+  return new QuorateError("ALREADY_INITIALIZED", "usage", message, {
+    hint: "use the same URL as on the other device, or remove the member `storage` first",
+    problem: "storage_elsewhere",
+  })
 }
 
 function publicError({ detail, problem }: StorageError): QuorateError {
@@ -214,6 +244,6 @@ function publicError({ detail, problem }: StorageError): QuorateError {
   const words = detail === undefined ? "" : ` (${detail})`
   const text = `the storage can't be a witness: ${cause}${words}`
   return problem === "unreachable" || problem === "unavailable"
-    ? new QuorateError("STORE_UNREACHABLE", "retryable", text, { hint })
-    : usageError("INVALID_OPTIONS", text, hint)
+    ? new QuorateError("STORE_UNREACHABLE", "retryable", text, { hint, problem })
+    : new QuorateError("INVALID_OPTIONS", "usage", text, { hint, problem })
 }

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { retryableError } from "../../core/base/errors.ts"
+import { QuorateError } from "../../core/base/errors.ts"
 import { createIdentity, openIdentity } from "../../io/crypto/identity.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { machineLock } from "../../io/machine/lock.ts"
@@ -143,11 +143,11 @@ export function hostLock(directory: ProfileDirectory): MachineLock {
   const lock = machineLock(directory.hostLock)
   if (lock.tryAcquire()) return lock
   lock.close()
-  throw retryableError(
-    "HOST_BUSY",
-    `another process is the primary process of ${directory.path}`,
-    "stop it, or choose another profile",
-  )
+  const message = `another process is the primary process of ${directory.path}`
+  throw new QuorateError("HOST_BUSY", "retryable", message, {
+    hint: "stop it, or choose another profile",
+    problem: "profile_open",
+  })
 }
 
 /**

@@ -77,7 +77,7 @@ describe("an error in words for people", () => {
       "a removed device learns that it was",
       errorWith("NOT_A_MEMBER", "refused", "removed"),
       "This device was removed",
-      "another device removed it, or another machine uses a copy of its files",
+      "it has left or was removed, or another machine uses a copy of its files",
       "Invite it again from another device.",
     ],
     [
@@ -91,6 +91,40 @@ describe("an error in words for people", () => {
     ],
   ])("an error in words for people: %s", (_, error, title, detail, action) => {
     expect(describeError(error)).toEqual({ silent: false, title, detail, action })
+  })
+
+  test("an error means the same after JSON or `structuredClone`", () => {
+    const errors = [
+      errorWith("TIMEOUT", "retryable", "no_quorum"),
+      errorWith("BAD_TICKET", "refused"),
+      new QuorateError("INVALID_OPTIONS", "usage", "text", { problem: "not_found" }),
+      new PendingRefreshError(),
+    ]
+    const expected = errors.map((error) => describeError(error))
+
+    for (const copies of [structuredClone(errors), JSON.parse(JSON.stringify(errors)) as unknown[]])
+      expect(copies.map((copy) => describeError(copy))).toEqual(expected)
+    expect(new Set(expected.map(({ detail }) => detail)).size).toBe(errors.length)
+  })
+
+  test("a signal's timeout is shown, also inside Node's `AbortError`", () => {
+    const cause = new DOMException("late", "TimeoutError")
+    const wrapped = Object.assign(new Error("aborted", { cause }), { name: "AbortError" })
+
+    for (const error of [cause, wrapped])
+      expect(describeError(error)).toMatchObject({ silent: false, detail: "the request timed out" })
+  })
+
+  test("only a locked keychain has to be unlocked", () => {
+    expect(describeError(errorWith("KEYCHAIN_LOCKED", "store")).action).toMatch(/Unlock/)
+    expect(describeError(errorWith("KEYCHAIN_UNAVAILABLE", "store")).action).not.toMatch(/Unlock/)
+  })
+
+  test("every locale has texts", () => {
+    const isChinese = (locale: string) => HAN.test(stageTexts(locale).precautions.invite)
+
+    expect(["zh", "zh-CN", "zh-Hans-HK", "zh_CN.UTF-8"].map(isChinese)).not.toContain(false)
+    expect(["en-US", "de", "zh-TW", "", "constructor"].map(isChinese)).not.toContain(true)
   })
 
   test("an error of an unknown kind is described without its own text", () => {

@@ -170,6 +170,8 @@ export interface WireFailure {
   readonly hint: string | null
   /** Absent if the error has none, or the primary process is of 0.7.0 or older. */
   readonly statusCause?: string | undefined
+  /** Absent if the error has none, or the primary process is of 0.8.0 or older. */
+  readonly problem?: string | undefined
 }
 
 /**
@@ -201,9 +203,10 @@ export function failureToSend(error: unknown): WireFailure {
   if (!isQuorateError(error)) {
     return { code: "INTERNAL", kind: "internal", message: "the primary process failed", hint: null }
   }
-  const { code, kind, message, hint, statusCause } = error
+  const { code, kind, message, hint, problem, statusCause } = error
   const cause = statusCause === undefined ? {} : { statusCause: statusCause.slice(0, MESSAGE_MAX) }
-  return { code, kind, message: message.slice(0, MESSAGE_MAX), hint: hint ?? null, ...cause }
+  const known = { ...cause, ...(problem !== undefined && { problem }) }
+  return { code, kind, message: message.slice(0, MESSAGE_MAX), hint: hint ?? null, ...known }
 }
 
 export function errorFromPrimary({
@@ -211,9 +214,10 @@ export function errorFromPrimary({
   hint,
   kind,
   message,
+  problem,
   statusCause,
 }: WireFailure): QuorateError {
-  return new QuorateError(code, kind, message, { hint: hint ?? undefined, statusCause })
+  return new QuorateError(code, kind, message, { hint: hint ?? undefined, problem, statusCause })
 }
 
 /** Says which program must be updated, or returns null if both use the same protocol. */
@@ -439,6 +443,7 @@ const failure = shape<WireFailure>({
   },
   kind: oneOf("usage", "login", "retryable", "store", "refused", "internal"),
   statusCause: maybe(text),
+  problem: maybe(text),
   message: text,
   hint: orNull(text),
 })

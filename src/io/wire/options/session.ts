@@ -72,6 +72,19 @@ export interface ClusterOptions {
    * @defaultValue the URL that the profile has saved, or none
    */
   readonly witnessStorage?: string | undefined
+  /**
+   * The keys of the storage witness's bucket, also for `setWitnessStorage`. Once they have worked,
+   * they are saved in the profile, encrypted. Use keys that don't expire.
+   *
+   * @defaultValue the saved keys, or `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`
+   */
+  readonly witnessKeys?:
+    | {
+        readonly accessKeyId: string
+        readonly secretAccessKey: string
+        readonly sessionToken?: string | undefined
+      }
+    | undefined
 }
 
 export interface SessionOptions extends UserPromptOptions {
@@ -174,6 +187,7 @@ export interface SessionSettings extends KeyOptions {
     readonly relayAsWitness: boolean
     readonly mdns: boolean
     readonly witnessStorage?: string | undefined
+    readonly witnessKeys?: ClusterOptions["witnessKeys"]
   }
   readonly refreshPolicy: RefreshPolicy
   /** Null if it wasn't given. */
@@ -196,6 +210,9 @@ const path = z
   .min(1)
   .max(4_096)
   .refine((value) => !value.includes("\0"), "must not contain a NUL character")
+
+/** An error about an invalid header would quote its value. */
+const keyText = z.string().regex(/^[!-~]{1,4096}$/, "must be printable ASCII without spaces")
 
 const options = z.strictObject({
   profile: path,
@@ -227,6 +244,13 @@ const options = z.strictObject({
       relay: z.boolean().optional(),
       mdns: z.boolean().optional(),
       witnessStorage: z.string().refine(isWitnessUrl, WITNESS_URL_RULE).optional(),
+      witnessKeys: z
+        .strictObject({
+          accessKeyId: keyText,
+          secretAccessKey: keyText,
+          sessionToken: keyText.optional(),
+        })
+        .optional(),
     })
     .optional(),
   lastResort: z.literal(["ask", "resend"]).optional(),
