@@ -24,15 +24,19 @@ export interface LockWatchOptions {
 
 export class LockWatch {
   readonly #options: LockWatchOptions
-  /** The names of the lock proposals that haven't ended. */
-  readonly #proposing = new Set<string>()
-  /** True if a lock proposal of this run or of an earlier one may still be committed. */
-  #isUndecided: boolean
+  /** 1 if an earlier run may have left a lock proposal behind, and otherwise 0. */
+  readonly #inherited: number
+  /** Counts the lock proposals whose outcome is unknown. */
+  #unknown: number
+  /** How many of those are followed by a committed entry. */
+  #decided = 0
+  /** The lock proposals that haven't ended, by name, with the value of `#unknown` at their start. */
+  readonly #proposing = new Map<string, number>()
   #awaitsBarrier = false
 
   constructor(options: LockWatchOptions) {
     this.#options = options
-    this.#isUndecided = options.watchdog?.isArmed === true
+    this.#unknown = this.#inherited = options.watchdog?.isArmed === true ? 1 : 0
   }
 
   /** See {@link Watchdog.starting}. */
@@ -45,16 +49,20 @@ export class LockWatch {
     const { watchdog } = this.#options
     if (watchdog === undefined) return
     watchdog.arm()
-    this.#proposing.add(id)
+    this.#proposing.set(id, this.#unknown)
   }
 
   proposalEnded(id: string, result: ProposalEnd): void {
-    if (this.#proposing.delete(id) && result === "unknown") this.#isUndecided = true
+    const before = this.#proposing.get(id)
+    if (before === undefined) return
+    this.#proposing.delete(id)
+    if (result === "unknown") this.#unknown += 1
+    if (result === "committed") this.#decide(before)
   }
 
   /** Called when an entry that this run has proposed is applied. */
   ownEntryApplied(): void {
-    this.#isUndecided = false
+    this.#decide(this.#inherited)
   }
 
   /**
@@ -67,8 +75,12 @@ export class LockWatch {
     if (watchdog?.isArmed !== true || this.#proposing.size > 0) return
     const { lock } = stateMachine.state
     if (lock?.holder === self && lock.doubt === null) return
-    if (!this.#isUndecided) watchdog.disarm()
+    if (this.#decided === this.#unknown) watchdog.disarm()
     else if (isQuiet && !this.#awaitsBarrier) void this.#commitBarrier()
+  }
+
+  #decide(count: number): void {
+    this.#decided = Math.max(this.#decided, count)
   }
 
   /** Commits an entry that has no effect in any release: a report that names no lock. */
@@ -76,8 +88,15 @@ export class LockWatch {
     const { proposals, self } = this.#options
     const report = { type: "unspent", cause: UNUSED_LOCK_CAUSE } as const
     this.#awaitsBarrier = true
-    // If there is no quorum, `update` tries again when there is one.
-    await proposals.submit({ type: "report", lock: NO_LOCK, holder: self, report }).catch(() => {})
-    this.#awaitsBarrier = false
+    const before = this.#unknown
+    try {
+      await proposals.submit({ type: "report", lock: NO_LOCK, holder: self, report })
+      this.#decide(before)
+      this.update(false)
+    } catch {
+      // `update` tries again when there is a quorum.
+    } finally {
+      this.#awaitsBarrier = false
+    }
   }
 }

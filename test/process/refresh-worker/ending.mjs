@@ -52,7 +52,7 @@ globalThis.console.error = (line) => {
   reached(String(line))
 }
 // The log has no line for the moment when the refresh lock is really proposed, but the journal has.
-const { prepare } = DatabaseSync.prototype
+const prepare = Reflect.get(DatabaseSync.prototype, "prepare")
 DatabaseSync.prototype.prepare = function (sql) {
   reached(sql)
   return prepare.call(this, sql)
