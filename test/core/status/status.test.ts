@@ -402,3 +402,51 @@ describe("the stage in any situation", () => {
     )
   })
 })
+
+describe("while a caller waits to replace a valid token", () => {
+  const SINCE = ENDS - 3_000_000
+  const waiting = (waitedMs: number, changes: Partial<StageView> = {}): Partial<StageView> => ({
+    callerWait: { sinceMs: SINCE, untilMs: Infinity },
+    lockSinceMs: SINCE + waitedMs,
+    needsRefresh: true,
+    wallMs: SINCE + waitedMs,
+    ...changes,
+  })
+  const locked = state(LOGIN, lock("b"))
+  const inDoubt = (spent: boolean): ClusterState => {
+    const doubt = { cause: "no_response", spent, sinceMs: SINCE, sentAtMs: null, sends: 1 }
+    return { ...locked, lock: locked.lock && { ...locked.lock, doubt } }
+  }
+
+  test("the stage is silent for 14 s, and then blames the server only if a request may be there", () => {
+    expect(deriveStage(viewOf(state(LOGIN), waiting(0)))).toMatchObject({
+      stage: "refreshing",
+      untilMs: SINCE + 14_000,
+    })
+    expect(stage(state(LOGIN), waiting(14_000))).toBe("connecting")
+    expect(stage(locked, waiting(14_000))).toBe("connecting slow_answer")
+    expect(stage(locked, waiting(14_000, { reachable: () => false }))).toBe("connecting")
+    expect(stage(state(LOGIN), waiting(0, { quorum: false }))).toBe("connecting no_quorum")
+  })
+
+  test("a takeover is advised from its time on, by a member that reaches the holder", () => {
+    const advised = (waitedMs: number, changes: Partial<StageView> = {}) => {
+      const planned = { mayResend: true, takeoverFromMs: SINCE + 150_000, ...changes }
+      return deriveStage(viewOf(inDoubt(false), waiting(waitedMs, planned)))
+    }
+
+    expect(advised(1_000)).toEqual({
+      stage: "connecting",
+      cause: "in_doubt",
+      untilMs: SINCE + 150_000,
+    })
+    expect(advised(150_000).takeoverAdvised).toBe(true)
+    expect(advised(150_000, { quorum: false }).takeoverAdvised).toBeUndefined()
+    expect(advised(150_000, { reachable: () => false }).takeoverAdvised).toBeUndefined()
+  })
+
+  test("a login is asked for before the expiry only if the next pair is certainly lost", () => {
+    expect(stage(inDoubt(false), waiting(700_000))).toBe("connecting in_doubt")
+    expect(stage(inDoubt(true), waiting(700_000))).toBe("relogin stuck")
+  })
+})

@@ -69,3 +69,19 @@ test("a cluster without a pair needs no refresh", () => {
   expect(demand.plan(null, { now: 0, wall: 5 * DAY }, FIRST)).toBe(Infinity)
   expect(demand.need).toBe(null)
 })
+
+test("a sleep postpones a scheduled need for two minutes, but not a caller's", () => {
+  const needs = new RefreshNeeds(refreshPolicyOf({}), () => 0)
+  const due = pair(1, { issuedAtMs: 0, lifetimeMs: 1_000, refreshLifetimeMs: null })
+  const plan = (now: number) => needs.plan(due, { now, wall: now }, { rank: 0, of: 1 })
+  needs.use(0)
+  plan(1_000)
+  expect(needs.need?.isScheduled).toBe(true)
+
+  needs.woke(2_000)
+  expect([plan(2_000), needs.need]).toEqual([122_000, null])
+
+  needs.want(due)
+  needs.woke(3_000)
+  expect(needs.need).toMatchObject({ generation: 1 })
+})

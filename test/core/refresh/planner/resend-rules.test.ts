@@ -7,6 +7,7 @@ import {
   replaceableAtMs,
   resendFromMs,
   secondSendTiming,
+  takeoverFromMs,
 } from "../../../../src/core/refresh/planner/resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import { apply } from "../../../../src/core/refresh/state/apply.ts"
@@ -277,4 +278,15 @@ test.each<[ReplayPolicy, unknown]>([
 test("a refresh worker sends no token twice if the policy is unknown, or if another member may have used the token", () => {
   expect(secondSendTiming({ provider: null, spenders: [] })).toBeNull()
   expect(again({ type: "reject" }, ["b.0"])).toBeNull()
+})
+
+test("a takeover is advised once the request is gone, unless a resend comes as soon", () => {
+  const lock = lockInDoubt({ sinceMs: 0 })
+
+  expect(takeoverFromMs(lock, ENDS, 0)).toBe(REQUEST_LIFE_MS)
+  expect(takeoverFromMs(lock, null, 0)).toBe(REQUEST_LIFE_MS)
+  expect(takeoverFromMs({ ...lock, givenUpMs: 7 }, ENDS, 0)).toBe(REQUEST_LIFE_MS + 7)
+  expect(takeoverFromMs(lock, REQUEST_LIFE_MS, 0)).toBeNull()
+  expect(takeoverFromMs(lock, ENDS, ENDS)).toBeNull()
+  expect(takeoverFromMs(lockInDoubt({ spent: true }), null, 0)).toBeNull()
 })
