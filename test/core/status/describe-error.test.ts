@@ -115,6 +115,17 @@ describe("an error in words for people", () => {
       expect(describeError(error)).toMatchObject({ silent: false, detail: "the request timed out" })
   })
 
+  test.each([
+    ["has_login", "ALREADY_INITIALIZED", "this device already has a login"],
+    ["not_found", "INVALID_OPTIONS", "the repository or bucket doesn't exist"],
+    ["of_a_newer_release", "BAD_TICKET", "the ticket or code is wrong"],
+    [undefined, "OF_A_NEWER_RELEASE", "the cause is of_a_newer_release"],
+  ])("the problem %s of the error %s has its sentence", (problem, code, detail) => {
+    const copy = { name: "QuorateError", code, kind: "usage", problem }
+
+    expect(describeError(copy).detail).toContain(detail)
+  })
+
   test("only a locked keychain has to be unlocked", () => {
     expect(describeError(errorWith("KEYCHAIN_LOCKED", "store")).action).toMatch(/Unlock/)
     expect(describeError(errorWith("KEYCHAIN_UNAVAILABLE", "store")).action).not.toMatch(/Unlock/)
