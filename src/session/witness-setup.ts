@@ -10,8 +10,11 @@ import { isAnotherConnected, waitUntil } from "./wait-for-status.ts"
 const SETUP_MS = 60_000
 /** The same after a join, when the storage has usually been checked and admitted. */
 const FIRST_VOTES_MS = 30_000
-/** The object is encrypted for a new device only from the next write on. */
-const PASSING_STATES: readonly (string | undefined)[] = ["ok", "pending", "unreadable"]
+/**
+ * A new witness is admitted before its object is written, and the object is encrypted for a new
+ * device only from the next write on.
+ */
+const PASSING_STATES: readonly (string | undefined)[] = ["ok", "pending", "missing", "unreadable"]
 
 /**
  * After the second device has joined, waits until both and the storage vote, for as long as that

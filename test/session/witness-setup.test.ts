@@ -61,3 +61,11 @@ test("after the other device has exited, a pairing waits only for a storage that
   expect(areVotesComing(statusWith("learner"))).toBe(true)
   expect(areVotesComing(statusWith("voter"))).toBe(false)
 })
+
+test("a pairing waits for a new witness's first object, but not for a storage that denies access", () => {
+  const waits = ["missing", "unreadable", "denied", undefined].map((storageWitness) =>
+    areVotesComing({ ...statusWith("learner"), storageWitness }),
+  )
+
+  expect(waits).toEqual([true, true, false, false])
+})
