@@ -139,6 +139,8 @@ export class ClusterLogin {
 
   batchDone(): void {
     this.localLogout.progress({ hasQuorum: this.#options.replicatedLog.parts.runner.status.quorum })
+    // The backlog may have ended with an entry that has no effect on the login.
+    this.loginRunner.tokenChanged()
     this.peerCheck.pairChanged()
     const { lockWatch, planner } = this.loginRunner
     lockWatch.update(this.#options.replicatedLog.isCaughtUp && !planner.needsRefresh)

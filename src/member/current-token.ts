@@ -16,6 +16,8 @@ export interface ServedTokenOptions {
   readonly stateMachine: StateMachine
   readonly localLogout: LogoutView
   readonly isRemoved: () => boolean
+  /** True while the state is only a step on the way to a newer one. */
+  readonly isCatchingUp: () => boolean
   /** Targets that the server gives no token for. */
   readonly refused: () => readonly RefusedTarget[]
   /** Called once for each token that callers did not have before. */
@@ -26,21 +28,30 @@ export class ServedToken {
   readonly #options: ServedTokenOptions
   /** The decrypted token of a pair that is in use before the log has it. */
   #uncommitted: { readonly of: TokenPair; readonly token: CurrentToken | null } | null = null
+  #served: CurrentToken | null
   #announced: CurrentToken | null
   #withRefusals: { readonly of: CurrentToken; readonly token: CurrentToken } | null = null
 
   constructor(options: ServedTokenOptions) {
     this.#options = options
+    this.#served = this.#newest()
     this.#announced = options.stateMachine.token
   }
 
   token(): CurrentToken | null {
-    const token = this.#newest()
+    const token = this.#toServe()
     const refused = this.#options.refused()
     if (token === null || refused.length === 0) return token
     if (this.#withRefusals?.of !== token || this.#withRefusals.token.refused !== refused)
       this.#withRefusals = { of: token, token: { ...token, refused } }
     return this.#withRefusals.token
+  }
+
+  /** A token on the way to the newest may have been replaced long ago. A logout doesn't wait. */
+  #toServe(): CurrentToken | null {
+    const newest = this.#newest()
+    if (newest === null || !this.#options.isCatchingUp()) this.#served = newest
+    return this.#served
   }
 
   #newest(): CurrentToken | null {

@@ -11,6 +11,7 @@ import type { PlannerEffect, PlannerInput } from "../core/refresh/planner/types.
 import { releasedTypeName } from "../core/refresh/state/audit-log.ts"
 import type { ApplyResult, ClockReadings, LogEntry, MemberId } from "../core/refresh/types.ts"
 import { type Log, type LogFields, shortId } from "../core/ports/log.ts"
+import { isBarrier } from "./raft/views.ts"
 
 /** The event for a request that the planner has decided on. */
 export const SEND_LOG_EVENT = "sending the refresh request"
@@ -59,7 +60,7 @@ const NOTABLE: ReadonlySet<LogEntry["type"]> = new Set([
 
 /** Logs an entry that every member applies, and whether it took effect. */
 export function logApplied(log: MaybeLog, entry: LogEntry, result: ApplyResult): void {
-  const tell = NOTABLE.has(entry.type) ? log?.info : log?.debug
+  const tell = NOTABLE.has(entry.type) && !isBarrier(entry) ? log?.info : log?.debug
   const ignored = result.type === "ignored" ? result.refusal : null
   tell?.(`log entry ${releasedTypeName(entry.type)}`, { ...aboutEntry(entry), ignored })
 }

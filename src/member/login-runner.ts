@@ -62,6 +62,8 @@ export interface LoginOwner {
   readonly isOver: boolean
   /** True if this device was removed from its cluster. */
   readonly isRemoved: boolean
+  /** True while the state is only a step on the way to a newer one. */
+  readonly isCatchingUp: boolean
   /** Called before the planner runs. Returns false if the planner must not run any more. */
   mayDecide(): boolean
   /** The planner has run, and its decisions were performed. */
@@ -197,6 +199,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     )
     this.#callersToken = new ServedToken({
       changed: (token) => this.#tokenChanged(token),
+      isCatchingUp: () => owner.isCatchingUp,
       isRemoved: () => owner.isRemoved,
       localLogout,
       planner,

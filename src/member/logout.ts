@@ -30,6 +30,7 @@ import type { AddressBook } from "./raft/address-book.ts"
 import type { Peers } from "./raft/peers.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
+import type { LogViews } from "./raft/views.ts"
 import type { StateMachine } from "./state/state-machine.ts"
 import type { MemberStore } from "./store.ts"
 import type { ServerClock } from "./time/server-clock.ts"
@@ -49,7 +50,7 @@ export interface ClusterLogoutOptions {
   readonly stateMachine: StateMachine
   readonly storage: MemberStore
   readonly transport: Transport
-  readonly carryOver: { readDisk(): StateMachine }
+  readonly views: LogViews
   readonly localLogout: LocalLogout
   readonly loginRunner: LoginRunner
   readonly replicatedLog: ReplicatedLog
@@ -91,7 +92,7 @@ export class ClusterLogout {
     const { server, stateMachine, storage, transport } = this.#options
     const { state } = stateMachine
     loginRunner.commands.logoutRequested()
-    const disk = this.#options.carryOver.readDisk().state
+    const disk = this.#options.views.written().state
     const newest = this.#newestLogin(disk)
     const epoch = newest ?? state.epoch
     const mayOthersHaveOwn = epoch > 0 && state.members.length > 1 && isFullMember(state, self)
@@ -180,12 +181,12 @@ export class ClusterLogout {
   }
 
   #noticeReceived(from: MemberId, notice: LogoutNotice): void {
-    const { addressBook, carryOver, crypto, ownLoginEpoch, stateMachine, transport } = this.#options
+    const { addressBook, crypto, ownLoginEpoch, stateMachine, transport, views } = this.#options
     const { by, epoch, revokes, signature } = notice
     if (!addressBook.isFull(by, stateMachine.state)) return
     if (!crypto.verify(publicKeyFromMemberId(by), this.#statement(notice), signature)) return
     // A recovery changes all IDs, so a notice can't end a later login that has the same number.
-    const disk = carryOver.readDisk().state
+    const disk = views.written().state
     if (!isFullMember(disk, by)) return
     this.#endOwnLogin(notice)
     // The notice ends no login that this member hasn't seen yet. Otherwise a stolen device could

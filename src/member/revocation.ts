@@ -22,6 +22,7 @@ import type { LogoutView } from "./login.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { RaftRunner } from "./raft/runner.ts"
+import type { LogViews } from "./raft/views.ts"
 import {
   fromReleasedSecret,
   type RefreshSecret,
@@ -89,7 +90,7 @@ export interface PendingRevocationsOptions {
   readonly send: SendExchange
   readonly stateMachine: StateMachine
   readonly storage: MemberStore
-  readonly carryOver: { readDisk(): StateMachine }
+  readonly views: LogViews
   readonly localLogout: LogoutView
   readonly endpoint: CurrentEndpoint
   readonly isOver: () => boolean
@@ -184,11 +185,11 @@ export class PendingRevocations {
 
   /** True if nothing suggests a newer login that this member has missed. */
   #mayRetryAlone(login: PendingRevocation, newestOfPeers: Epoch): boolean {
-    const { carryOver, clock, localLogout } = this.#options
+    const { clock, localLogout, views } = this.#options
     if (login.isKnownToPeers === true || newestOfPeers > login.epoch) return false
     if (clock.wallMs() - login.sinceMs > WITHOUT_QUORUM_MS) return false
     // The newest entries on the disk may not be applied yet.
-    const { state } = carryOver.readDisk()
+    const { state } = views.written()
     return state.pair === null || localLogout.verdict(state) === "end"
   }
 

@@ -195,11 +195,14 @@ export class StatusReport {
     const role = raft.role === "pre-candidate" ? "candidate" : raft.role
     const { endedEpoch } = login.localLogout
     const isHardened = levelOf(state) >= 2
+    // Callers then keep their token, and the status has to name the same one.
+    const isCatchingUp = token !== null && !replicatedLog.parts.backlog.isEmpty
     return {
       ...loginStatus(view, since, token, login.loginRunner.commands.provider(), this.#nextMs(view)),
       ...login.finalResults.committedVersion,
-      quorum: replicatedLog.hasQuorum && !run.hasStopped && !oldDisk.isWaiting,
-      leader: replicatedLog.leader,
+      ...(isCatchingUp && { epoch: token.epoch, generation: token.generation }),
+      quorum: this.#hasQuorum() && !run.hasStopped && !oldDisk.isWaiting,
+      leader: replicatedLog.isStarting ? null : replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
       suspects: possibleTokenSenders(state),
       ...omitUndefined({
@@ -231,6 +234,15 @@ export class StatusReport {
     }
   }
 
+  /**
+   * Callers take a quorum and a leader for the sign that the rest of the status is that of the
+   * cluster. After a start, Raft knows both before the log is applied.
+   */
+  #hasQuorum(): boolean {
+    const { replicatedLog } = this.#options
+    return replicatedLog.hasQuorum && !replicatedLog.isStarting
+  }
+
   #storageState(): string | undefined {
     const { storageWitness } = this.#options
     if (storageWitness !== undefined) return storageWitness.state ?? undefined
@@ -246,14 +258,15 @@ export class StatusReport {
     const { peers, runner, stateMachine } = this.#options
     const { rejoin, trust } = membership
     const { term } = runner.status
-    const hasAppliedTerm = term > 0 && replicatedLog.appliedTerm === term
+    const hasAppliedTerm =
+      term > 0 && replicatedLog.appliedTerm === term && replicatedLog.parts.backlog.isEmpty
     const policy = stateMachine.state.provider?.settings.replayPolicy
     const view = this.#view()
     return {
       ...loginStage(view, this.#isThere, lastResort),
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
-      quorum: replicatedLog.hasQuorum,
+      quorum: this.#hasQuorum(),
       failoverLeftMs: replicatedLog.failoverLeftMs,
       caughtUp: hasAppliedTerm && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,

@@ -23,8 +23,8 @@ import {
   type TokenVersion,
 } from "../../core/refresh/types.ts"
 import { decodeState, encodeState } from "../../io/wire/entries.ts"
-import { foundingMembers, type MembersFile } from "../../io/wire/members.ts"
 import type { Proposals } from "../raft/proposals.ts"
+import type { LogViews } from "../raft/views.ts"
 import { reencrypted } from "../state/encrypted-tokens.ts"
 import { signResult } from "../state/signed-entries.ts"
 import { StateMachine } from "../state/state-machine.ts"
@@ -34,13 +34,13 @@ export interface CarryOverOptions {
   /** Called when the new log has decided. */
   readonly carriedOver: () => void
   readonly crypto: Crypto
-  readonly founders: MembersFile
   readonly identity: Identity
   readonly refreshesMax: number | undefined
   readonly self: MemberId
   readonly server: ServerClock
   readonly storage: Storage
   readonly stateMachine: StateMachine
+  readonly views: LogViews
 }
 
 const NOTHING = new Uint8Array()
@@ -66,30 +66,12 @@ export class CarryOver {
   }
 
   /**
-   * Reads the state that the disk holds, including entries that may not be committed.
-   *
-   * @throws QuorateError kind `store`.
-   */
-  readDisk(): StateMachine {
-    const { founders, storage } = this.#options
-    const disk = storage.load()
-    const stateMachine = new StateMachine(
-      this.#options,
-      founders.clusterId,
-      foundingMembers(founders),
-    )
-    stateMachine.restore(disk?.snapshot.data ?? NOTHING)
-    for (const entry of disk?.entries ?? []) if (entry.type === "app") stateMachine.apply(entry)
-    return stateMachine
-  }
-
-  /**
    * Called before this member gives up its log. An older state that was not carried over yet is
    * replaced only by a newer one.
    * @throws QuorateError kind `store`.
    */
   keepForNewCluster(): void {
-    const { state } = this.readDisk()
+    const { state } = this.#options.views.written()
     if (this.#oldCluster !== null && !isOlder(versionOf(this.#oldCluster.state), versionOf(state)))
       return
     this.#options.storage.writeBlob("estate", encodeState(state))

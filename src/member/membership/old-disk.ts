@@ -19,9 +19,10 @@ import {
 } from "../../core/refresh/types.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { RaftRunner } from "../raft/runner.ts"
+import type { LogViews } from "../raft/views.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { ServerClock } from "../time/server-clock.ts"
-import { type CarryOver, versionOf } from "./carry-over.ts"
+import { versionOf } from "./carry-over.ts"
 import { readMark, writeMark } from "./mark.ts"
 import { checkMovedMark, hasMovedMark, writeMovedMark } from "./moved-mark.ts"
 
@@ -35,7 +36,7 @@ export interface StaleDiskGuardOptions {
   readonly stateMachine: StateMachine
   readonly storage: Storage
   readonly worker: RefreshWorker
-  readonly carryOver: CarryOver
+  readonly views: LogViews
 }
 
 /** How long the user is told that another machine uses this disk (ms). */
@@ -96,8 +97,8 @@ export class StaleDiskGuard {
    * it has the log too, so the user has to recover the cluster.
    */
   get knowsOthers(): boolean {
-    const { carryOver, self } = this.#options
-    const { members } = carryOver.readDisk().state
+    const { self, views } = this.#options
+    const { members } = views.written().state
     return members.some(({ id }) => id !== self)
   }
 
@@ -118,7 +119,7 @@ export class StaleDiskGuard {
    * True if sending the disk's refresh token could get the login revoked, should the disk be old.
    */
   get hasLoginToLose(): boolean {
-    const { pair, provider } = this.#options.carryOver.readDisk().planned()
+    const { pair, provider } = this.#options.views.written().planned()
     return pair !== null && !allowsTakeover(provider)
   }
 
@@ -153,9 +154,9 @@ export class StaleDiskGuard {
 
   /** True if the log on the disk ends before this pair, even with its uncommitted entries. */
   lacks(version: TokenVersion): boolean {
-    const { carryOver, stateMachine } = this.#options
+    const { stateMachine, views } = this.#options
     if (!isOlder(versionOf(stateMachine.state), version)) return false
-    return tryOrNull(() => isOlder(versionOf(carryOver.readDisk().state), version)) === true
+    return tryOrNull(() => isOlder(versionOf(views.written().state), version)) === true
   }
 
   /**
@@ -165,8 +166,8 @@ export class StaleDiskGuard {
    * later. The mark for that stays over restarts, until one of them has admitted this member again.
    */
   mark(): void {
-    const { carryOver, journal, storage } = this.#options
-    const { epoch, pair } = carryOver.readDisk().state
+    const { journal, storage, views } = this.#options
+    const { epoch, pair } = views.written().state
     const { generation = 0, lineage: parent } = pair ?? {}
     // The mark comes last. If the process is killed before that, the next one finds the same signs.
     if (parent !== undefined)
@@ -179,7 +180,7 @@ export class StaleDiskGuard {
 
   /** See `moved-mark.ts`. */
   markMoved(): void {
-    writeMovedMark(this.#options, this.#options.carryOver.readDisk().state.epoch)
+    writeMovedMark(this.#options, this.#options.views.written().state.epoch)
     this.readMark()
   }
 
@@ -201,14 +202,14 @@ export class StaleDiskGuard {
    * `mayHaveForgottenOthers`.
    */
   readMark(): void {
-    const { carryOver, storage } = this.#options
+    const { storage, views } = this.#options
     if (hasMovedMark(storage)) {
-      const { epoch } = carryOver.readDisk().state
+      const { epoch } = views.written().state
       if (checkMovedMark(this.#options, epoch)) this.#movedEpoch = epoch
     }
     const mark = readMark(storage)
     if (mark.type !== "restored") return
-    if (mark.token.epoch === carryOver.readDisk().state.epoch) this.#token = mark.token
+    if (mark.token.epoch === views.written().state.epoch) this.#token = mark.token
     else writeMark(storage, { type: "none" })
   }
 }

@@ -23,12 +23,12 @@ import type {
 } from "../../core/ports/commands.ts"
 import { encodeState } from "../../io/wire/entries.ts"
 import type { RaftRunner } from "../raft/runner.ts"
+import type { LogViews } from "../raft/views.ts"
 import { auditLineBytesToSign } from "../state/signed-entries.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { wrapKeysForNewMember } from "../state/token-keys.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { Admissions } from "./admit.ts"
-import type { CarryOver } from "./carry-over.ts"
 import type { Rejoin } from "./rejoin.ts"
 import type { Trust } from "./trust.ts"
 
@@ -42,10 +42,10 @@ export interface QuorumRecoveryOptions {
   readonly stateMachine: StateMachine
   readonly storage: Storage
   readonly admissions: Admissions
-  readonly carryOver: CarryOver
   readonly isRemoved: () => boolean
   readonly rejoin: Rejoin
   readonly trust: Trust
+  readonly views: LogViews
 }
 
 /** @throws QuorateError `NOT_A_MEMBER` once removed; kind `store`. */
@@ -59,13 +59,13 @@ export async function recoverQuorum(
 }
 
 async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview> {
-  const { carryOver, isRemoved, rejoin, runner, self, stateMachine, trust } = options
+  const { isRemoved, rejoin, runner, self, stateMachine, trust, views } = options
   if (isRemoved()) throw deviceRemovedError()
   const { survey, waitsToRejoin } = rejoin
   const answers = await survey.ask()
   const { lock } = stateMachine.state
   // Without a quorum, the admissions after the last snapshot aren't applied.
-  const { members } = carryOver.readDisk().state
+  const { members } = views.written().state
   const { voters } = runner.status.config
   const own: RespondingMember = { id: self, ...survey.position }
   const others = [...answers].map(([id, response]) => {
@@ -103,12 +103,12 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
 
 /** Replaces this member's log. No input may reach the old log after this. */
 function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void {
-  const { admissions, carryOver, random, rejoin, self, server, storage } = options
+  const { admissions, random, rejoin, self, server, storage, views } = options
   const disk = storage.load()
   if (disk === null) throw new QuorateError("STORE_UNUSABLE", "store", "the store is empty")
   // This includes entries that may not be committed, because the lost members may have committed
   // them.
-  const whole = carryOver.readDisk()
+  const whole = views.written()
   const me = findMemberById(whole.state, self)
   if (me === undefined) throw deviceRemovedError()
   const { incarnation: oldIncarnation, oldDisk, waitsToRejoin } = rejoin

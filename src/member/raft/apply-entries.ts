@@ -3,11 +3,12 @@
  * and the address book about them. What an entry does is decided by core/refresh/state/apply.ts.
  */
 
-import type { Entry, RaftStatus, Snapshot, Term } from "../../core/raft/types.ts"
+import type { Entry, Index, RaftStatus, Snapshot, Term } from "../../core/raft/types.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { AddressBook } from "./address-book.ts"
+import type { Backlog } from "./backlog.ts"
 import type { LogLevels } from "./levels.ts"
 import type { LogListener } from "./log-listener.ts"
 import type { Peers } from "./peers.ts"
@@ -17,6 +18,7 @@ import type { Snapshots } from "./snapshots.ts"
 
 export interface EntryApplierOptions {
   readonly addressBook: AddressBook
+  readonly backlog: Backlog
   readonly levels: LogLevels
   readonly listener: LogListener
   readonly peers: Peers
@@ -64,6 +66,7 @@ export class EntryApplier {
     const { addressBook, listener, stateMachine } = this.#options
     const levelBefore = levelOf(stateMachine.state)
     stateMachine.restore(snapshot.data)
+    this.#advanceTo(snapshot.index)
     this.#reached(snapshot)
     this.#levelChanged(levelBefore)
     addressBook.configCommitted(snapshot.config)
@@ -97,6 +100,7 @@ export class EntryApplier {
     // Checked first, so that no decision follows from a state that the others do not have.
     if (entry.type === "app") stateMachine.checkLevel(entry)
     const before = stateMachine.state
+    this.#advanceTo(entry.index)
     if (this.#catchUp.applied(entry, runner.status)) this.#caughtUp()
     if (entry.type === "config") {
       addressBook.configCommitted(entry.config)
@@ -114,6 +118,13 @@ export class EntryApplier {
     }
     this.#reached(entry)
     snapshots.applied(before, entry.index)
+  }
+
+  /** Raft counts a whole batch as applied before this class has seen its first entry. */
+  #advanceTo(index: Index): void {
+    const { backlog, runner } = this.#options
+    backlog.expect(runner.status.applied)
+    backlog.reached(index)
   }
 
   /** Called after each batch of inputs. A snapshot may leave no entry to apply. */

@@ -38,7 +38,7 @@ interface Condition {
 }
 
 /** How long a caller waits for a quorum, in ms. */
-const TIMEOUT_MS = 30_000
+export const COMMIT_TIMEOUT_MS = 30_000
 /** The delay before a rejected entry is proposed again, in ms. */
 const RETRY_MS = 100
 
@@ -64,7 +64,7 @@ export class Proposals {
    */
   submit(
     entry: LogEntry,
-    withinMs: number = TIMEOUT_MS,
+    withinMs: number = COMMIT_TIMEOUT_MS,
     meaning: ProposalMeaning = PLAIN,
   ): Promise<ApplyResult> {
     return new Promise((resolve, reject) => {
@@ -93,7 +93,7 @@ export class Proposals {
    *
    * @throws QuorateError `NO_QUORUM` after `withinMs`.
    */
-  until(holds: () => boolean, withinMs: number = TIMEOUT_MS): Promise<void> {
+  until(holds: () => boolean, withinMs: number = COMMIT_TIMEOUT_MS): Promise<void> {
     if (holds()) return Promise.resolve()
     return new Promise((resolve, reject) => {
       if (this.#closed !== null) return reject(this.#closed)

@@ -29,6 +29,8 @@ import { logRaft } from "../log.ts"
 
 export interface RaftRunnerHandlers {
   send(to: NodeId, message: RaftMessage): void
+  /** The leader has committed this far. Called before the entries that it has sent are applied. */
+  leaderCommitted(index: Index): void
   /**
    * Returns the level of the log to which the write takes the disk, or undefined if the level
    * stays.
@@ -177,6 +179,7 @@ export class RaftRunner {
   #drain(): void {
     for (let input = this.#queue.shift(); input !== undefined; input = this.#queue.shift()) {
       const effects = this.#core.step(input, this.#clock.nowMs())
+      if (input.type === "message") this.#noteCommit(input.from, input.message)
       this.#perform(effects)
       this.#wakeAt = effects.nextWakeAt
       if (this.#queue.length === 0) this.#finishBatch()
@@ -185,6 +188,11 @@ export class RaftRunner {
     this.#cancelTimer()
     if (this.#wakeAt !== null)
       this.#cancelTimer = this.#clock.timer(this.#wakeAt, () => this.input({ type: "wake" }))
+  }
+
+  #noteCommit(from: NodeId, message: RaftMessage): void {
+    if (message.type === "append" && from === this.status.leader)
+      this.#handlers.leaderCommitted(message.commit)
   }
 
   #finishBatch(): void {

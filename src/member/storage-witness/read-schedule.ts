@@ -60,7 +60,7 @@ export class ReadSchedule {
    * @param isLoaded true if the device has a copy of the object.
    */
   dueAtMs(device: WitnessRunnerView, isLoaded: boolean): number {
-    const atMs = this.#needsRead(device, isLoaded) ? this.#pausedUntilMs(device) : Infinity
+    const atMs = this.#needsRead(device, isLoaded) ? this.pausedUntilMs(device) : Infinity
     // A resend needs no write, so nothing else would show that another device has taken over.
     const isInDoubt = isLoaded && device.mayResendAlone
     return isInDoubt ? Math.min(atMs, this.#confirmedAtMs + IN_DOUBT_READ_MS) : atMs
@@ -125,7 +125,8 @@ export class ReadSchedule {
     this.#held = { untilMs: this.#clock.nowMs() + ms, untilUptimeMs: this.#clock.uptimeMs() + ms }
   }
 
-  #pausedUntilMs(device: WitnessRunnerView): number {
+  /** The end of the pause that follows the last read. */
+  pausedUntilMs(device: WitnessRunnerView): number {
     if (this.#last === null) return this.heldUntilMs
     const { atMs, reason } = this.#last
     const isAwaited = this.#isWanted || device.blocksOthers

@@ -121,7 +121,7 @@ test("a member that lost its log believes that it was removed 70 s after it last
     clock: memberClock(scheduler),
     runner: { status: {} },
     storage: { readBlob: () => Uint8Array.of(2), writeBlob: () => {} },
-    carryOver: { readDisk: () => ({ state: { members } }) },
+    views: { written: () => ({ state: { members } }) },
     peers: { connected: () => connected },
     transport: { send: () => {} },
     trust: { believes: () => true },

@@ -66,6 +66,8 @@ const LAST_READ_MS = 2_000
 
 export class FleetLogin implements Coordinator, LoginOwner {
   readonly isRemoved = false
+  /** Each read brings the whole record. */
+  readonly isCatchingUp = false
   readonly #options: FleetLoginOptions
   readonly #stateMachine: StateMachine
   readonly #log: RecordLog

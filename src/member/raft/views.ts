@@ -1,0 +1,115 @@
+/**
+ * The three ways to read the replicated state. A member that is idle hears nothing, so neither a
+ * known leader nor a reported quorum says how old its state is.
+ *
+ * - {@link LogViews.applied} is committed, but may be hours old.
+ * - {@link LogViews.written} adds the entries on this disk that may or may not be committed.
+ * - {@link LogViews.confirmed} has everything that was committed before the call, as with
+ *   ReadIndex in section 6.4 of Ongaro's dissertation.
+ */
+
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import type { ClusterState, LogEntry } from "../../core/refresh/types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { StorageWitnessLink } from "../types.ts"
+import { COMMIT_TIMEOUT_MS, type Proposals } from "./proposals.ts"
+import type { RaftRunner } from "./runner.ts"
+
+export interface LogViewsOptions {
+  readonly clock: Clock
+  /** Returns a state machine that has applied nothing. */
+  readonly emptyStateMachine: () => StateMachine
+  /** True if there is a quorum, or if enough voters are connected to elect a leader. */
+  readonly expectsQuorum: () => boolean
+  /** See `ReplicatedLog.isCaughtUp`. */
+  readonly isCaughtUp: () => boolean
+  readonly proposals: Proposals
+  readonly runner: RaftRunner
+  readonly stateMachine: StateMachine
+  readonly storage: Storage
+  readonly storageWitness: StorageWitnessLink | undefined
+}
+
+/** No login has epoch 0, so every release commits this entry, and none changes its state. */
+const BARRIER: LogEntry = { type: "logout", epoch: 0 }
+
+/** How long a confirmation may delay work that can do without it, in ms. */
+const OPTIONAL_MS = 10_000
+
+export function isBarrier(entry: LogEntry): boolean {
+  return entry.type === "logout" && entry.epoch === 0
+}
+
+export class LogViews {
+  readonly #options: LogViewsOptions
+
+  constructor(options: LogViewsOptions) {
+    this.#options = options
+  }
+
+  get applied(): ClusterState {
+    return this.#options.stateMachine.state
+  }
+
+  /**
+   * After a start, a member applies the entries that follow its snapshot only once it has a leader.
+   * This view has them at once.
+   *
+   * @throws QuorateError kind `store`.
+   */
+  written(): StateMachine {
+    const disk = this.#options.storage.load()
+    const stateMachine = this.#options.emptyStateMachine()
+    stateMachine.restore(disk?.snapshot.data ?? new Uint8Array())
+    for (const entry of disk?.entries ?? []) if (entry.type === "app") stateMachine.apply(entry)
+    return stateMachine
+  }
+
+  /**
+   * Resolves when the applied state has everything that was committed before the call.
+   *
+   * @throws QuorateError `NO_QUORUM` after `withinMs`.
+   */
+  async confirmed(withinMs: number = COMMIT_TIMEOUT_MS): Promise<void> {
+    const { clock, proposals } = this.#options
+    const untilMs = clock.nowMs() + withinMs
+    if (this.#decidesAlone() || (await this.#confirmedByStorage(withinMs))) return
+    await proposals.submit(BARRIER, untilMs - clock.nowMs())
+  }
+
+  /**
+   * Like {@link LogViews.confirmed}, for work that also goes on without a quorum. Returns false as
+   * soon as none is expected, which is at once on a device that knows that it is offline.
+   */
+  async tryConfirm(): Promise<boolean> {
+    const { clock, expectsQuorum, proposals, storageWitness } = this.#options
+    if (this.#decidesAlone()) return true
+    const untilMs = clock.nowMs() + OPTIONAL_MS
+    const isStorageUsable = storageWitness?.state === "ok" || storageWitness?.state === "pending"
+    if (isStorageUsable && (await this.#confirmedByStorage(OPTIONAL_MS))) return true
+    const leftMs = untilMs - clock.nowMs()
+    if (leftMs <= 0 || !expectsQuorum()) return false
+    let isApplied = false
+    const applied = (): void => {
+      isApplied = true
+      proposals.progress()
+    }
+    const ignore = (): void => {}
+    proposals.submit(BARRIER, leftMs).then(applied, ignore)
+    await proposals.until(() => isApplied || !expectsQuorum(), leftMs).catch(ignore)
+    return isApplied
+  }
+
+  /** Nothing is committed without the only voter. */
+  #decidesAlone(): boolean {
+    const { isCaughtUp, runner } = this.#options
+    const { applied, lastIndex } = runner.status
+    return !runner.isClosed && runner.decidesAlone && isCaughtUp() && applied === lastIndex
+  }
+
+  /** A read of the storage witness saves the write that the barrier would cost. */
+  async #confirmedByStorage(withinMs: number): Promise<boolean> {
+    return (await this.#options.storageWitness?.confirm(withinMs)) === true
+  }
+}

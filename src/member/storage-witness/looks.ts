@@ -1,0 +1,99 @@
+/**
+ * The callers that wait until the device has applied what the object of the storage witness holds.
+ * Each committed entry is on a majority of the voters. If the device and the witness are one, a
+ * read of the object therefore shows whether the device has missed an entry, and costs no write.
+ */
+
+import type { Clock } from "../../core/ports/clock.ts"
+import type { WitnessRunnerView } from "./device-view.ts"
+import type { Replica } from "./replica.ts"
+
+/** How long a caller waits before it is told that a login is needed, in ms. */
+const LOOK_MS = 5_000
+
+interface Look {
+  /** How far the read is that this look needs. */
+  read: "needed" | "running" | "done"
+  /** True if a quorum of devices would serve the caller as well. */
+  readonly isConfirmation: boolean
+  readonly end: (isCurrent: boolean) => void
+}
+
+export class Looks {
+  readonly #clock: Clock
+  readonly #open = new Set<Look>()
+  /** When the read that is in progress began. Null if there is none. */
+  #readingSinceMs: number | null = null
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  get needsRead(): boolean {
+    return [...this.#open].some(({ read }) => read === "needed")
+  }
+
+  /** See `StorageWitnessLink.confirm`. Only a read that begins after this call counts. */
+  confirm(withinMs: number): Promise<boolean> {
+    return this.#add({ read: "needed", isConfirmation: true }, this.#clock.nowMs() + withinMs)
+  }
+
+  /**
+   * See `StorageWitnessLink.look`. A read in progress counts, and so does the time that it has
+   * taken. A storage that hangs therefore doesn't delay one caller after another.
+   *
+   * @param copy what the device has of the object.
+   */
+  async look(copy: "fresh" | "old" | "unavailable"): Promise<void> {
+    const sinceMs = this.#readingSinceMs
+    if (sinceMs === null && copy === "unavailable") return
+    const read = copy === "fresh" ? "done" : sinceMs === null ? "needed" : "running"
+    await this.#add({ read, isConfirmation: false }, (sinceMs ?? this.#clock.nowMs()) + LOOK_MS)
+  }
+
+  readStarted(): void {
+    this.#readingSinceMs = this.#clock.nowMs()
+    for (const look of this.#open) if (look.read === "needed") look.read = "running"
+  }
+
+  readEnded(): void {
+    this.#readingSinceMs = null
+  }
+
+  /** The witness has the version of the object that was just read. */
+  loaded(replica: Replica, device: WitnessRunnerView): void {
+    const served = [...this.#open].filter(({ read }) => read === "running")
+    for (const look of served) look.read = "done"
+    // An idle device wouldn't ask for the entries that it lacks.
+    if (served.length > 0 && !device.hasAppliedLogOf(replica.status)) device.callLeader()
+  }
+
+  /** Called after each change of the device or the witness. */
+  update(replica: Replica | undefined, device: WitnessRunnerView): void {
+    for (const { end, isConfirmation, read } of this.#open) {
+      if (isConfirmation && device.hasQuorumWithoutWitness) end(false)
+      else if (read !== "done" || replica === undefined) continue
+      else if (device.hasAppliedLogOf(replica.status)) end(device.isMajorityWith(replica.id))
+      // Without a leader among the two, neither can send the other its entries.
+      else if (device.isAlone && !replica.bothVoteIn(replica.status.config)) end(false)
+    }
+  }
+
+  /** The storage can't be used now. */
+  fail(): void {
+    for (const { end } of this.#open) end(false)
+  }
+
+  #add(fields: Omit<Look, "end">, untilMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const end = (isCurrent: boolean): void => {
+        cancel()
+        this.#open.delete(look)
+        resolve(isCurrent)
+      }
+      const look: Look = { ...fields, end }
+      const cancel = this.#clock.timer(untilMs, () => end(false))
+      this.#open.add(look)
+    })
+  }
+}
