@@ -106,6 +106,7 @@ export class ClusterLogin {
     const { entry, verdict } = applied
     if (entry.type === "logout" && verdict.type === "applied")
       this.localLogout.end({ epoch: entry.epoch, revokes: false })
+    this.pendingRevocations.stateChanged()
     this.loginRunner.applied(applied, ours)
     if (runner.status.role !== "leader" || !isPairFromRemovedMember(applied, stateMachine.state))
       return
@@ -121,6 +122,7 @@ export class ClusterLogin {
 
   restored(): void {
     const { state } = this.#options.replicatedLog.parts.stateMachine
+    this.pendingRevocations.stateChanged()
     this.loginRunner.targets.stateChanged()
     this.loginRunner.decide({ type: "restored", state })
   }

@@ -8,10 +8,13 @@ import type { Coordinator } from "../core/ports/coordinator.ts"
 import { assembleMember } from "./assemble.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
 import type { Member } from "./member.ts"
+import { TakeOverCommand } from "./take-over.ts"
 import type { MemberOptions, StorageWitnessLink } from "./types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */
 const KICK_MS = 1_000
+/** How long `confirmState` waits for a quorum, in ms. */
+const CONFIRM_MS = 10_000
 
 export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
   /** `attach` is called once, before the member starts. */
@@ -25,7 +28,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   storageWitness?.attach(member)
   const { context, membership, replicatedLog } = member
   const { clock } = context
-  const { snapshots } = replicatedLog.parts
+  const { snapshots, views } = replicatedLog.parts
   const { gracefulLeave } = membership
   const { loginRunner } = member.login
   let closing: Promise<void> | null = null
@@ -70,6 +73,11 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
       storageWitness?.wanted()
       return commands[command](argument)
     },
+    catchUp: async () => storageWitness?.look(),
+    confirmState: async () => {
+      await views.confirmed(CONFIRM_MS)
+      return true
+    },
     status: () => member.status(),
     subscribe: (listener) => loginRunner.subscribe(listener),
     watchStatus: (listener) => loginRunner.changes.subscribe(listener),
@@ -89,7 +97,11 @@ function commandsOf(
 ): CommandTable {
   const { configured, handOut, makeTicket, setUpStorage, worker } = options
   const { context, membership, replicatedLog } = member
-  const { peers, proposals, runner, snapshots, stateMachine } = replicatedLog.parts
+  const { peers, proposals, runner, snapshots, stateMachine, views } = replicatedLog.parts
+  const { clock, self } = context
+  const { loginRunner } = member.login
+  const { previousTokens } = snapshots
+  const { rejoin } = membership
   return memberCommands({
     configured,
     demand,
@@ -104,8 +116,9 @@ function commandsOf(
     runner,
     server: context.server,
     setUpStorage,
-    snapshots,
     stateMachine,
+    takeOver: new TakeOverCommand({ clock, loginRunner, previousTokens, rejoin, self, views }),
+    views,
     worker,
   })
 }

@@ -69,6 +69,11 @@ export class LocalLogout implements LogoutView {
     return lastEpochOf(this.#record.ends, this.#state)
   }
 
+  /** That epoch if its logout also revokes the login, and otherwise null. */
+  get revokedEpoch(): Epoch | null {
+    return this.#record.revokes ? this.endedEpoch : null
+  }
+
   /**
    * Withholds every login that was committed before now, including those that this member hasn't
    * heard of. {@link LocalLogout.progress} finds out which these are.

@@ -98,7 +98,13 @@ export class LoginCommands {
     }
   }
 
-  async login(login: LoginTokens): Promise<CurrentToken> {
+  /**
+   * Commits the login after every earlier one. Of two that are proposed at once, one fails.
+   *
+   * @param confirm resolves when the state has everything that was committed before its call.
+   *   Absent in a fleet, whose store announces each change.
+   */
+  async login(login: LoginTokens, confirm?: () => Promise<void>): Promise<CurrentToken> {
     const { refreshToken } = login.tokens
     if (refreshToken === null) {
       throw new QuorateError("USAGE", "usage", "the token response has no refresh_token")
@@ -110,6 +116,8 @@ export class LoginCommands {
     throwIfForbiddenHere("log in", this.#stateMachine.devices())
     const { clusterId } = this.#stateMachine.state
     const lineage = this.#options.crypto.lineage(clusterId, refreshToken)
+    // An application may give the same tokens at each start, which needs no quorum.
+    if (confirm !== undefined && this.#tokenOfKnownLogin(login, lineage) === null) await confirm()
     const knownToken = this.#tokenOfKnownLogin(login, lineage)
     if (knownToken !== null) return knownToken
     // This member may have heard of a logout before it has the log up to there.
@@ -124,7 +132,7 @@ export class LoginCommands {
     const { epoch: newestEpoch, pair: newestPair } = this.#stateMachine.state
     if (newestEpoch === epoch && newestPair === null && login.after === undefined) {
       if (isCancelled()) throw loggedOutMeanwhile()
-      return this.login(login)
+      return this.login(login, confirm)
     }
     // Another process may have given the same tokens at the same moment.
     const sameToken = verdict.type === "ignored" ? this.#tokenOfKnownLogin(login, lineage) : null

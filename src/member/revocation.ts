@@ -16,12 +16,10 @@ import type { DeletedLogin } from "../core/ports/commands.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { SendExchange } from "../core/ports/token-endpoint.ts"
 import type { SurveyResponse } from "../core/ports/transport.ts"
-import { majority } from "../core/raft/quorum.ts"
-import type { Epoch, MemberId } from "../core/refresh/types.ts"
-import type { LogoutView } from "./login.ts"
+import type { Epoch, Lineage, MemberId } from "../core/refresh/types.ts"
+import type { LocalLogout } from "./local-logout.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
-import type { RaftRunner } from "./raft/runner.ts"
 import type { LogViews } from "./raft/views.ts"
 import {
   fromReleasedSecret,
@@ -85,13 +83,11 @@ export interface PendingRevocationsOptions {
   readonly hasStandby: (() => boolean) | undefined
   readonly identity: Identity
   readonly proposals: Proposals
-  readonly runner: RaftRunner
-  readonly self: MemberId
   readonly send: SendExchange
   readonly stateMachine: StateMachine
   readonly storage: MemberStore
   readonly views: LogViews
-  readonly localLogout: LogoutView
+  readonly localLogout: LocalLogout
   readonly endpoint: CurrentEndpoint
   readonly isOver: () => boolean
   readonly replicatedLog: ReplicatedLog
@@ -130,6 +126,8 @@ export class PendingRevocations {
   readonly #options: PendingRevocationsOptions
   /** The user may have logged in again and logged out again before the server responded. */
   #logins: readonly PendingRevocation[]
+  /** The refresh token of the applied state, when that last changed. */
+  #lineage: Lineage | undefined
   #pauseMs = PAUSE_MS
   #attempt: Promise<boolean> | null = null
   #cancel: () => void = () => {}
@@ -137,6 +135,7 @@ export class PendingRevocations {
   constructor(options: PendingRevocationsOptions) {
     this.#options = options
     this.#logins = this.#read()
+    this.#lineage = options.views.applied.pair?.lineage
   }
 
   /**
@@ -156,21 +155,15 @@ export class PendingRevocations {
   }
 
   async #retry(): Promise<void> {
-    const { proposals, replicatedLog, runner, self, survey } = this.#options
-    runner.input({ type: "demand" })
-    await proposals.until(() => replicatedLog.isCaughtUp, CATCH_UP_MS).catch(() => {})
-    // An idle member believes in its leader long after the connection has gone silent.
+    const { proposals, replicatedLog, survey, views } = this.#options
+    await proposals.until(() => replicatedLog.hasQuorum, CATCH_UP_MS).catch(() => {})
+    const isCurrent = await views.tryConfirm()
+    // The log doesn't have the logins that peers have made for themselves.
     const positions = await survey.ask()
     if (this.#options.isOver()) return
-    const { voters } = runner.status.config
-    const reached = voters.filter((id) => id === self || positions.has(id))
     const newestOfPeers = Math.max(
       ...[...positions.values()].map(({ epoch, generation }) => (generation > 0 ? epoch : 0)),
     )
-    const isCurrent =
-      replicatedLog.isCaughtUp &&
-      reached.length >= majority(voters.length) &&
-      newestOfPeers <= this.#options.stateMachine.state.epoch
     // Only the log knows for certain that a logout was interrupted.
     if (isCurrent) this.#forget((login) => this.#isInUse(login))
     const logins = this.#endable().filter(
@@ -203,7 +196,7 @@ export class PendingRevocations {
 
   /** Logs out, and revokes the login at the server now or later. Also tries earlier ones again. */
   async end(logout: () => Promise<void>, standby?: DeletedLogin): Promise<boolean> {
-    const { clock, stateMachine } = this.#options
+    const { clock, localLogout, stateMachine, views } = this.#options
     const { epoch, members, pair } = stateMachine.state
     const secret = currentSecret(stateMachine)
     const fields = { sinceMs: clock.wallMs(), epoch }
@@ -219,10 +212,8 @@ export class PendingRevocations {
         isKnownToPeers,
       })
     }
-    const isReplaced = (login: PendingRevocation): boolean =>
-      secret !== null && login.epoch === epoch && login.isStandby !== true
     // After the logout no member has the refresh token any more.
-    if (added.length > 0) this.#write([...this.#logins.filter((one) => !isReplaced(one)), ...added])
+    if (added.length > 0) this.#add(added)
     try {
       await logout()
     } catch (error) {
@@ -233,7 +224,38 @@ export class PendingRevocations {
     // This may have begun before the logout.
     await this.#attempt
     const logins = this.#endable()
-    return (secret !== null || logins.length > 0) && this.#try(logins)
+    if (secret === null && logins.length === 0) return false
+    // Until the log has the logout, it may have a newer token. The known one doesn't wait for that.
+    const [areOver] = await Promise.all([
+      this.#try(logins),
+      localLogout.verdict() === "end" && views.tryConfirm(),
+    ])
+    const newer = this.#endable().filter((one) => logins.every((old) => old.secret !== one.secret))
+    return newer.length === 0 ? areOver : this.#try(newer)
+  }
+
+  /**
+   * Called after each change of the applied state. A logout that revokes may be followed by a newer
+   * pair of the same login, and some servers ignore the revocation of a token that was replaced.
+   */
+  stateChanged(): void {
+    const { clock, localLogout, stateMachine, views } = this.#options
+    const { epoch, pair } = views.applied
+    const isNew = pair !== null && pair.lineage !== this.#lineage
+    this.#lineage = pair?.lineage
+    const secret = isNew && localLogout.revokedEpoch === epoch ? currentSecret(stateMachine) : null
+    if (secret === null) return
+    // There is a quorum again, so the peers are about to learn of the logout.
+    this.#add([{ sinceMs: clock.wallMs(), epoch, secret, isKnownToPeers: true }])
+    this.#tryLater()
+  }
+
+  /** Only the newest token of a shared login is kept. */
+  #add(added: readonly PendingRevocation[]): void {
+    const isShared = ({ isStandby }: PendingRevocation): boolean => isStandby !== true
+    const isReplaced = (old: PendingRevocation): boolean =>
+      isShared(old) && added.some((one) => isShared(one) && one.epoch === old.epoch)
+    this.#write([...this.#logins.filter((old) => !isReplaced(old)), ...added])
   }
 
   stop(): void {

@@ -17,6 +17,11 @@ export function loginFactsOf(session: object): LoginFacts {
   return (session as Partial<SessionHandover>).loginFacts?.() ?? {}
 }
 
+/** See {@link SessionHandover.catchUp}. Does nothing for a session that lacks it. */
+export async function catchUp(session: Session): Promise<void> {
+  await (session as Partial<SessionHandover>).catchUp?.()
+}
+
 /** See {@link SessionHandover.exportLogin}. */
 export async function exportLogin(session: Session, target: ExportTarget): Promise<void> {
   return handoverOf(session).exportLogin(target)

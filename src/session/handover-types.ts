@@ -15,6 +15,8 @@ export type LoginFacts = Pick<CurrentToken, "serverFields" | "target" | "targets
 export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>
 
 export interface SessionHandover {
+  /** See `Coordinator.catchUp`. */
+  catchUp(): Promise<void>
   loginFacts(): LoginFacts
   /**
    * Has the primary process persist the login for the target, then logs out without revoking it.

@@ -26,7 +26,7 @@ import type {
 } from "../core/ports/commands.ts"
 import type { BucketKeys } from "../core/ports/witness-storage.ts"
 import type { Epoch } from "../core/refresh/types.ts"
-import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
+import type { Coordinator, CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import { checkGetTokenOptions, checkLoginOptions, parseSignalOption } from "./check-options.ts"
 import type { ServedInvitation } from "./device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
@@ -232,7 +232,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { coordinator, invite } = this.#parts
     try {
       await this.getToken({ signal })
-      if (this.status().stage === "relogin") await coordinator.confirm?.()
+      if (this.status().stage === "relogin") await coordinator.catchUp?.()
       const { cause, stage } = this.status()
       // Programs behind a gateway and removed devices can't log in. They get the old token as long
       // as it is valid.
@@ -417,9 +417,12 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { coordinator } = this.#parts
     const { compromised = false, holderIsGone = compromised } = options
     // A recovery gives each device a new ID, and another one when it comes back.
-    const known = coordinator
-      .status()
-      .members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
+    const find = (): MemberStatus | undefined =>
+      coordinator
+        .status()
+        .members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
+    if (find() === undefined) await keepAliveDuring(this.catchUp())
+    const known = find()
     const settings = coordinator.provider()
     const isPublic = settings === null || settings.clientAuthentication === "none"
     const knowsClientSecret = known?.capability === "full" && !isPublic
@@ -465,6 +468,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   // -- for packages: see `SessionHandover` ------------------------------------------------------
+
+  async catchUp(): Promise<void> {
+    await this.#parts.coordinator.catchUp?.()
+  }
 
   loginFacts(): LoginFacts {
     const { serverFields, target, targets } = this.#parts.coordinator.token() ?? {}

@@ -4,6 +4,7 @@
  */
 
 import type { QuorateError } from "../core/base/errors.ts"
+import { withTimeoutOrNull } from "../core/base/wait.ts"
 import type { TokenTarget } from "../core/oauth/targets.ts"
 import { CATCH_UP_MS } from "../core/refresh/token-request.ts"
 import { type Demand, isOlder, type TokenVersion } from "../core/refresh/types.ts"
@@ -90,23 +91,31 @@ export class TokenFeed {
   mayRejectNewer(rejected: string | undefined): boolean {
     if (rejected === undefined) return false
     const { coordinator } = this.#parts
-    if (coordinator.confirm === undefined && !mayHaveStaleToken(coordinator.status())) return false
+    if (coordinator.catchUp === undefined && !mayHaveStaleToken(coordinator.status())) return false
     return ![...this.#seenTokens].some((seen) => isRejected(seen, rejected))
   }
 
   /** Gives a lagging process a moment to learn the login's current token. */
   async catchUp({ signal, timeoutMs }: Pick<TokenCall, "signal" | "timeoutMs">): Promise<void> {
     const { clock, coordinator } = this.#parts
-    const untilMs = clock.nowMs() + Math.min(CATCH_UP_MS, timeoutMs / 2)
-    let isReading = coordinator.confirm !== undefined
-    void coordinator.confirm?.().then(() => (isReading = false))
+    const withinMs = Math.min(CATCH_UP_MS, timeoutMs / 2)
+    const untilMs = clock.nowMs() + withinMs
+    await this.readStore({ signal, timeoutMs: withinMs })
     const isPending = (): boolean =>
-      this.#closed === null && (isReading || mayHaveStaleToken(coordinator.status()))
+      this.#closed === null && mayHaveStaleToken(coordinator.status())
     while (clock.nowMs() < untilMs && isPending()) {
       const pause = new Promise<void>((wake) => clock.timer(clock.nowMs() + CATCH_UP_POLL_MS, wake))
       await (signal === undefined ? pause : raceWithAbort(pause, signal))
     }
     if (this.#closed !== null) throw this.#closed
+  }
+
+  /** Waits for `Coordinator.catchUp`, as long as the caller allows. */
+  async readStore({ signal, timeoutMs }: Pick<TokenCall, "signal" | "timeoutMs">): Promise<void> {
+    const { clock, coordinator } = this.#parts
+    if (coordinator.catchUp === undefined) return
+    const read = withTimeoutOrNull(clock, timeoutMs, coordinator.catchUp())
+    await (signal === undefined ? read : raceWithAbort(read, signal))
   }
 
   /** Asks the coordinator for a token that is newer than `seen`, without waiting for it. */

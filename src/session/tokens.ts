@@ -5,6 +5,7 @@
 
 import { fetchWith } from "../io/http/fetch.ts"
 import {
+  isQuorateError,
   PendingRefreshError,
   type QuorateError,
   assertOptionsObject,
@@ -124,7 +125,7 @@ export class TokenSession {
     const leftMs = (token?.endsAtUptimeMs ?? 0) - at
     if (token !== null && tokenFits(token.accessToken, leftMs, requirement)) {
       if (!isConfirmed && mode !== "cached-only" && this.#feed.mayRejectNewer(options.rejected))
-        return this.#getAfterCatchUp(options)
+        return this.#getAfter(options, (wait) => this.#feed.catchUp(wait))
       // A caller that only accepts a saved token is no reason to keep the login fresh.
       if (mode !== "cached-only") this.#use(token, target, at)
       return publicToken(token, "cache", clock)
@@ -132,27 +133,41 @@ export class TokenSession {
     checkGetTokenOptions(options)
     this.#feed.checkTarget(target)
     if (mode === "cached-only") throw noValidToken()
-    if (!isConfirmed && coordinator.confirm !== undefined) {
-      if (coordinator.status().stage === "relogin") {
-        await keepAliveDuring(coordinator.confirm())
-        return this.#get(options, true)
-      }
-    }
+    const mayLook = !isConfirmed && coordinator.catchUp !== undefined
+    if (mayLook && needsLoginFirst(coordinator.status()))
+      return this.#getAfter(options, (wait) => this.#feed.readStore(wait))
     this.#throwIfRefreshCannotHelp(requirement.force)
     const best = token && bestTokenWhileRateLimited(token, leftMs, requirement, clock)
     if (best !== null) {
       coordinator.used(target ?? undefined)
       return best
     }
-    return this.#renew({ ...options, target, timeoutMs: options.timeoutMs ?? TIMEOUT_MS })
+    const { timeoutMs = TIMEOUT_MS } = options
+    const endsMs = clock.nowMs() + timeoutMs
+    try {
+      return await this.#renew({ ...options, target, timeoutMs })
+    } catch (error) {
+      if (!mayLook || !isQuorateError(error) || error.code !== "LOGIN_REQUIRED") throw error
+      // A member that has just started may report that from its own log.
+      const { epoch } = coordinator.status()
+      const rest = { ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }
+      return this.#getAfter(rest, async (wait) => {
+        await this.#feed.readStore(wait)
+        if ((coordinator.token()?.epoch ?? 0) <= epoch) throw error
+      })
+    }
   }
 
-  async #getAfterCatchUp(options: GetTokenOptions): Promise<Token> {
+  /** Lets the coordinator catch up, and then tries again in the time that is left. */
+  async #getAfter(
+    options: GetTokenOptions,
+    catchUp: (wait: Pick<TokenCall, "signal" | "timeoutMs">) => Promise<void>,
+  ): Promise<Token> {
     checkGetTokenOptions(options)
     const { clock } = this.#parts
     const { signal, timeoutMs = TIMEOUT_MS } = options
     const endsMs = clock.nowMs() + timeoutMs
-    await keepAliveDuring(this.#feed.catchUp({ signal, timeoutMs }))
+    await keepAliveDuring(catchUp({ signal, timeoutMs }))
     return this.#get({ ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }, true)
   }
 
@@ -175,6 +190,9 @@ export class TokenSession {
       return publicToken(token, "cache", this.#parts.clock)
     }
     this.#feed.checkTarget(target)
+    const { coordinator } = this.#parts
+    // This call can't wait, but the next one then finds a login that was made elsewhere.
+    if (needsLoginFirst(coordinator.status())) void coordinator.catchUp?.()
     this.#throwIfRefreshCannotHelp()
     this.#feed.demand(token, { target })
     throw new PendingRefreshError()

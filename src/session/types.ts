@@ -160,7 +160,7 @@ export interface Session {
   /** Calls the listener with each {@link SessionEvent}. @returns a function that unsubscribes. */
   subscribe(this: void, listener: (event: SessionEvent) => void): () => void
   /**
-   * Like `fetch`, but adds the access token. After a 401 it refreshes and retries once, provided
+   * Like `fetch`, but adds the access token. After a 401 it retries with a newer token, provided
    * that the request body can be read again. Set the option `origins`, or any URL gets the token.
    *
    * @throws the errors of {@link getToken}, which after a 401 have that `response`; QuorateError
@@ -240,6 +240,8 @@ export interface Session {
    * @returns the risk. `safe`: there is none. `risky`: the grant may be revoked; the result gives
    *   the reason, and the member that may have used the token. `hopeless`: there is no login left
    *   to refresh.
+   * @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the last preview
+   *   didn't show, or a refresh of which this member learns only now. Nothing is sent then.
    */
   takeOver(options?: { readonly preview?: boolean | undefined }): Promise<TakeOverPreview>
   /**

@@ -38,7 +38,10 @@ export async function waitUntil(
   return true
 }
 
-/** True once the member is up to date with its cluster, or knows that it was removed. */
+/**
+ * True once the member has caught up with its cluster after its start, or knows that it was removed.
+ * That may have been hours ago, so a command that depends on the state has it confirmed.
+ */
 export function isReady({ cause, leader }: Pick<ClusterStatus, "cause" | "leader">): boolean {
   return cause === "removed" || (leader !== null && cause !== "starting")
 }

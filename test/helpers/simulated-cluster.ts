@@ -258,10 +258,11 @@ export class Cluster {
   }
 
   /** Runs the simulation until the promise settles. */
-  async finish(work: Promise<unknown>): Promise<void> {
+  async finish<T>(work: Promise<T>): Promise<T> {
     const [settle, settled] = outcomeOf(work)
     await this.until("it is done", () => settled() !== null)
     await settle
+    return work
   }
 
   /** A cluster whose members all have the first token. */

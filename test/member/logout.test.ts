@@ -218,7 +218,7 @@ test("a new member whose logout has filled its disk stops when a snapshot arrive
   await cluster.runFor(5_000)
   await cluster.admit(0)
   // It has saved the leader's term, but has no log yet.
-  await cluster.until("it has a leader", () => cluster.status(1).leader !== null)
+  await cluster.until("it has a leader", () => cluster.status(1).leaderSeenAt !== null)
   expect(cluster.status(1).epoch).toBe(0)
   cluster.member(1).disk.fill(true)
   await expect(cluster.at(1).logout()).rejects.toMatchObject({ kind: "store" })

@@ -163,7 +163,7 @@ describe("a takeover after the server has rejected the login permanently", () =>
     const cluster = await ended()
     cluster.world.server.setFaults({ isWrong: false })
 
-    expect(await cluster.at(1).takeOver(true)).toEqual({
+    expect(await cluster.finish(cluster.at(1).takeOver(true))).toEqual({
       type: "risky",
       because: "refused",
       holder: null,

@@ -16,6 +16,7 @@ import {
 import { sharedFolder } from "#internal/io/machine/shared-folder"
 import { notInitialized } from "#admin/settings"
 import type { ClusterOptions, ClusterStatus, Session } from "#api/types"
+import { catchUp } from "#plugin/handover"
 import { hasLoadedSavedState, isReady, waitUntil } from "#plugin/wait"
 import type { Context } from "./context.ts"
 import { raceWithAbort } from "#internal/session/keep-alive"
@@ -136,7 +137,10 @@ export async function waitForClusterState(
 ): Promise<boolean> {
   // The first read of a storage witness may take longer than it takes to find a device.
   await waitUntil(session, signal, STORAGE_MS, (now) => isReady(now) || !isLoadingStorage(now))
-  return waitUntil(session, signal, patienceMs, isReady)
+  if (!(await waitUntil(session, signal, patienceMs, isReady))) return false
+  // An idle member doesn't notice a login that another device has written to the storage witness.
+  if (session.status().stage === "relogin") await raceWithAbort(catchUp(session), signal)
+  return true
 }
 
 /**

@@ -3,7 +3,7 @@
  * and the address book about them. What an entry does is decided by core/refresh/state/apply.ts.
  */
 
-import type { Entry, Index, RaftStatus, Snapshot, Term } from "../../core/raft/types.ts"
+import type { Entry, RaftStatus, Snapshot, Term } from "../../core/raft/types.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { levelOf } from "../../core/refresh/state/levels.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -63,10 +63,11 @@ export class EntryApplier {
   }
 
   restore(snapshot: Snapshot): void {
-    const { addressBook, listener, stateMachine } = this.#options
+    const { addressBook, backlog, listener, runner, stateMachine } = this.#options
     const levelBefore = levelOf(stateMachine.state)
     stateMachine.restore(snapshot.data)
-    this.#advanceTo(snapshot.index)
+    backlog.expect(runner.status.applied)
+    backlog.reached(snapshot.index)
     this.#reached(snapshot)
     this.#levelChanged(levelBefore)
     addressBook.configCommitted(snapshot.config)
@@ -95,12 +96,13 @@ export class EntryApplier {
   }
 
   apply(entry: Entry): void {
-    const { addressBook, listener, proposals, proposer, runner, snapshots, stateMachine } =
-      this.#options
+    const { addressBook, backlog, listener, proposals, proposer } = this.#options
+    const { runner, snapshots, stateMachine } = this.#options
     // Checked first, so that no decision follows from a state that the others do not have.
     if (entry.type === "app") stateMachine.checkLevel(entry)
     const before = stateMachine.state
-    this.#advanceTo(entry.index)
+    // Raft counts the whole batch as applied before this class has seen its first entry.
+    backlog.expect(runner.status.applied)
     if (this.#catchUp.applied(entry, runner.status)) this.#caughtUp()
     if (entry.type === "config") {
       addressBook.configCommitted(entry.config)
@@ -108,6 +110,7 @@ export class EntryApplier {
     }
     if (entry.type === "app") {
       const applied = stateMachine.apply(entry)
+      backlog.reached(entry.index)
       this.#levelChanged(levelOf(before))
       if (applied !== null) {
         addressBook.updateTransport(stateMachine.state, entry.index)
@@ -115,16 +118,9 @@ export class EntryApplier {
         proposals.applied(entry.id, applied.verdict)
         this.currentPairChanged()
       }
-    }
+    } else backlog.reached(entry.index)
     this.#reached(entry)
     snapshots.applied(before, entry.index)
-  }
-
-  /** Raft counts a whole batch as applied before this class has seen its first entry. */
-  #advanceTo(index: Index): void {
-    const { backlog, runner } = this.#options
-    backlog.expect(runner.status.applied)
-    backlog.reached(index)
   }
 
   /** Called after each batch of inputs. A snapshot may leave no entry to apply. */

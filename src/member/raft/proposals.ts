@@ -51,7 +51,7 @@ export class Proposals {
   readonly #conditions = new Set<Condition>()
   #closed: QuorateError | null = null
 
-  constructor(clock: Clock, log: SharedLog, unanswered: () => QuorateError = noQuorum) {
+  constructor(clock: Clock, log: SharedLog, unanswered: () => QuorateError = noQuorumError) {
     this.#clock = clock
     this.#log = log
     this.#unanswered = unanswered
@@ -154,7 +154,7 @@ export class Proposals {
   }
 }
 
-function noQuorum(): QuorateError {
+export function noQuorumError(): QuorateError {
   return new QuorateError("NO_QUORUM", "retryable", "no quorum responded within 30 s", {
     hint: "start more of the cluster's members, or check `status().members`",
   })

@@ -20,7 +20,7 @@ export interface LogViewsOptions {
   readonly clock: Clock
   /** Returns a state machine that has applied nothing. */
   readonly emptyStateMachine: () => StateMachine
-  /** True if there is a quorum, or if enough voters are connected to elect a leader. */
+  /** True if there is a quorum, or if an election or a read of the storage may bring one. */
   readonly expectsQuorum: () => boolean
   /** See `ReplicatedLog.isCaughtUp`. */
   readonly isCaughtUp: () => boolean

@@ -5,6 +5,7 @@
  * starts itself.
  */
 
+import { isQuorateError } from "../../core/base/errors.ts"
 import { expiryDateMs } from "../../core/base/expiry.ts"
 import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
@@ -50,6 +51,8 @@ const ASK_STATUS_AFTER_MS = 250
 /** Tell the primary process after this time, in ms, that a caller uses the token. */
 const USED_AFTER_MS = 100
 const STATUS_TIMEOUT_MS = 30_000
+/** Longer than the primary process itself waits for a storage witness. */
+const CATCH_UP_MS = 6_000
 const SUSPEND_MS = 5_000
 /**
  * A primary process responds within a millisecond. If there is no response after this time, in ms,
@@ -64,6 +67,7 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
   #cancelAsking: (() => void) | null = null
   /** The uses of a token that the primary process doesn't know yet. */
   readonly #uses: IpcNotice[] = []
+  #catchingUp: Promise<void> | null = null
   #closed = false
 
   constructor(options: IpcClientOptions) {
@@ -119,6 +123,32 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
   ): Promise<CommandReturnValue<C>> {
     const { link } = this.#options
     return fromCallResult(command, await link.call(commandToIpcCall(command, argument), REQUEST_MS))
+  }
+
+  /** All callers share one request, because the primary process limits their number. */
+  async catchUp(): Promise<void> {
+    if (this.#view.status.storageWitness === undefined) return
+    this.#catchingUp ??= this.#askToCatchUp().finally(() => (this.#catchingUp = null))
+    return this.#catchingUp
+  }
+
+  async #askToCatchUp(): Promise<void> {
+    try {
+      await this.#options.link.call({ type: "catch-up" }, CATCH_UP_MS)
+    } catch (error) {
+      // Up to 0.8.0, a primary process that needs a login reads the storage after any demand.
+      if (isTooOld(error)) this.demand({ epoch: 0, generation: 0, force: false })
+    }
+  }
+
+  async confirmState(): Promise<boolean> {
+    try {
+      await this.#options.link.call({ type: "confirm" }, REQUEST_MS)
+      return true
+    } catch (error) {
+      if (isTooOld(error)) return false
+      throw error
+    }
   }
 
   async suspend(): Promise<void> {
@@ -191,6 +221,10 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     this.#primaryAnswered()
     this.#options.lost()
   }
+}
+
+function isTooOld(error: unknown): boolean {
+  return isQuorateError(error) && error.code === "HOST_BUSY"
 }
 
 /** Returns true if callers would get the same token from both. */

@@ -71,7 +71,10 @@ export function requestsOf({ loginRequests = OVER_HTTP }: AttemptDependencies): 
 
 export interface AttemptDependencies {
   readonly loginRequests?: LoginRequests | undefined
-  readonly coordinator: Pick<Coordinator, "resume" | "status" | "subscribe" | "token">
+  readonly coordinator: Pick<
+    Coordinator,
+    "catchUp" | "confirmState" | "resume" | "status" | "subscribe" | "token"
+  >
   readonly inbox: RedirectInbox
   readonly queue: AnswerQueue
   readonly keepAccessToken?: KeepAccessToken | undefined

@@ -27,7 +27,8 @@ import { loginNotCommitted } from "../token-errors.ts"
 import type { LoginOptions } from "../types.ts"
 import { requestedAccess, assertTargetsSupported } from "./given-tokens.ts"
 import { type AttemptDependencies, authorize, requestsOf } from "./authorize.ts"
-import { isReady, waitUntil } from "../wait-for-status.ts"
+import { confirmState, findQuorum } from "./confirm-state.ts"
+import { waitUntil } from "../wait-for-status.ts"
 
 export interface LogInDependencies extends AttemptDependencies {
   /** The authorization server and the client, as far as this device knows them. */
@@ -46,11 +47,6 @@ export interface LogInDependencies extends AttemptDependencies {
   readonly store: (login: LoginTokens, policy: ReplayPolicy | undefined) => Promise<CurrentToken>
 }
 
-/**
- * If there is no quorum after this time, the user is not asked to log in, because the cluster could
- * not store the login.
- */
-const QUORUM_MS = 10_000
 /** How long the server may take to revoke an earlier login, in ms. */
 const END_MS = 10_000
 
@@ -63,9 +59,8 @@ export async function logIn(
   requestedAccess(options)
   const { coordinator } = dependencies
   return authorize(options, dependencies, async (ended) => {
-    if (!(await waitUntil(coordinator, ended, QUORUM_MS, isReady).catch(() => false)))
-      throw loginNotCommitted(coordinator.status())
-    dependencies.refuse()
+    const isCurrent = await confirmState(coordinator, ended).finally(dependencies.refuse)
+    if (!isCurrent) throw loginNotCommitted(coordinator.status())
     throwIfForbiddenHere("log in", coordinator.status().members)
     const provider = dependencies.provider()
     const found = await serverOf(dependencies, provider, ended)
@@ -154,8 +149,7 @@ async function giveToCluster(
   { ended, epoch, keep, login, policy }: NewLogin,
 ): Promise<CurrentToken> {
   for (;;) {
-    const hasQuorum = waitUntil(coordinator, ended, Infinity, ({ quorum }) => quorum)
-    if (!(await hasQuorum.catch(() => false))) throw loginNotCommitted(coordinator.status())
+    if (!(await findQuorum(coordinator, ended))) throw loginNotCommitted(coordinator.status())
     try {
       return await store(login, policy)
     } catch (error) {
@@ -163,7 +157,7 @@ async function giveToCluster(
       if (token?.accessToken === login.tokens.accessToken && token.epoch > epoch) return token
       if (!isQuorateError(error) || error.code !== "NO_QUORUM") throw error
       // The cluster may still commit this login later. It would then replace a login that works, so
-      // its tokens must stay valid.
+      // its tokens must stay valid. The next attempt follows any login that has turned up since.
       keep()
     }
   }

@@ -3,6 +3,7 @@
 import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/status/fail-fast.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { systemClock } from "../../io/machine/clock.ts"
+import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
 import { quorumNotFound, timedOut } from "../token-errors.ts"
 import { waitUntil } from "../wait-for-status.ts"
 
@@ -36,7 +37,10 @@ export async function hasStoredLogin(
 
   await waitUntil(coordinator, signal, OWN_LOG_MS, (status) => !isApplyingOwnLog(status))
   await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
-  if (coordinator.status().stage === "relogin") await coordinator.confirm?.()
+  if (coordinator.status().stage === "relogin" && coordinator.catchUp !== undefined) {
+    await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
+    await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
+  }
   const status = coordinator.status()
   if (status.stage === "relogin") return !needsLoginFirst(status)
   if (hasLogin(status)) return true

@@ -183,6 +183,20 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     }
   }
 
+  async catchUp(): Promise<void> {
+    await this.#current?.catchUp?.()
+  }
+
+  async confirmState(): Promise<boolean> {
+    const coordinator = await this.#currentOrNext()
+    try {
+      return (await coordinator.confirmState?.()) === true
+    } catch (error) {
+      if (this.#isCurrent(coordinator)) throw error
+      return this.confirmState()
+    }
+  }
+
   async suspend(): Promise<void> {
     await this.#current?.suspend()
   }

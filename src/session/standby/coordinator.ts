@@ -146,6 +146,14 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     }
   }
 
+  async catchUp(): Promise<void> {
+    await this.#options.shared.catchUp?.()
+  }
+
+  async confirmState(): Promise<boolean> {
+    return (await this.#options.shared.confirmState?.()) === true
+  }
+
   /** True if the log on the disk says so. The status does only once there is a quorum. */
   async wasSharedLoginRejected(): Promise<boolean> {
     return (await this.#options.store.readSharedLogin())?.isRejected === true

@@ -75,11 +75,11 @@ describe("a member without a quorum, where a second use can end the login", () =
   test("a takeover without a quorum first shows the risk, and then refreshes once", async () => {
     const cluster = await abandoned({})
     await cluster.runFor(10_000)
-    const told = await cluster.at(0).takeOver(true)
+    const told = await cluster.finish(cluster.at(0).takeOver(true))
     expect(told).toEqual({ type: "risky", because: "no_quorum", holder: null })
     expect(cluster.world.server.counts.posts).toBe(0)
 
-    await cluster.at(0).takeOver(false)
+    await cluster.finish(cluster.at(0).takeOver(false))
     await cluster.until("it has a token of its own", () => cluster.all("1.2"))
     await cluster.runFor(MINUTE_MS)
 
@@ -284,7 +284,7 @@ describe("a rejected refresh token", () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
     isolate(cluster)
     await cluster.runFor(10_000)
-    await cluster.at(0).takeOver(false)
+    await cluster.finish(cluster.at(0).takeOver(false))
     await cluster.until("it spent the token alone", () => cluster.heads()[0] === "1.2")
     cluster.demand(1, true)
     await cluster.until("the others were refused", () => cluster.world.server.counts.rejected === 1)
@@ -307,13 +307,13 @@ describe("the user's command", () => {
     cluster.world.setRoute({ requestLost: 0 })
     const { holder } = cluster.status(0)
     expect(holder).not.toBeNull()
-    expect(await cluster.at(0).takeOver(true)).toEqual({
+    expect(await cluster.finish(cluster.at(0).takeOver(true))).toEqual({
       type: "risky",
       because: "in_doubt",
       holder,
     })
 
-    await cluster.at(0).takeOver(false)
+    await cluster.finish(cluster.at(0).takeOver(false))
 
     await cluster.until("all have the new token", () => cluster.all("1.2"), 5 * MINUTE_MS)
   })
@@ -324,7 +324,7 @@ describe("the user's command", () => {
     const cluster = await Cluster.loggedIn({ lifetimeSeconds: 1_800 })
     cluster.world.setRoute({ replyLost: 1 })
 
-    await cluster.at(0).takeOver(false)
+    await cluster.finish(cluster.at(0).takeOver(false))
     await cluster.runFor(10 * MINUTE_MS)
 
     expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
@@ -339,7 +339,7 @@ describe("the user's command", () => {
     for (const at of [1, 2]) cluster.member(at).start()
     await cluster.until("a leader is heard", () => cluster.status(0).quorum, MINUTE_MS)
 
-    await cluster.at(0).takeOver(false)
+    await cluster.finish(cluster.at(0).takeOver(false))
     const dead = (): boolean => cluster.stages().every((one) => one === "relogin invalid_grant")
 
     await cluster.until("all are told", dead, MINUTE_MS)
@@ -356,8 +356,12 @@ describe("the user's command", () => {
     const other = cluster.running[0]
     await cluster.runFor(10_000)
 
-    await expect(other?.remove(holder ?? "", false)).rejects.toMatchObject({ code: "HOLDS_TURN" })
-    await expect(other?.remove("nobody", false)).rejects.toMatchObject({ code: "NOT_A_MEMBER" })
+    await expect(cluster.finish(other!.remove(holder ?? "", false))).rejects.toMatchObject({
+      code: "HOLDS_TURN",
+    })
+    await expect(cluster.finish(other!.remove("nobody", false))).rejects.toMatchObject({
+      code: "NOT_A_MEMBER",
+    })
     await cluster.finish(other?.remove(holder ?? "", true) ?? Promise.reject(new Error("nobody")))
 
     expect(other?.status().members.map(({ id }) => id)).not.toContain(holder)
@@ -387,7 +391,7 @@ describe("the user's command", () => {
     await cluster.at(0).logout()
     expect(cluster.heads()).toEqual(["-"])
     // No member refreshes a login that was given up here, not even if a caller forces it.
-    expect(await cluster.at(0).takeOver(false)).toEqual({ type: "hopeless" })
+    expect(await cluster.finish(cluster.at(0).takeOver(false))).toEqual({ type: "hopeless" })
     cluster.member(0).crash()
     cluster.member(0).start()
     await cluster.runFor(1_000)
@@ -410,7 +414,7 @@ describe("the user's command", () => {
       () => cluster.world.server.counts.refreshes === 1,
     )
 
-    await cluster.finish(cluster.at(2)[command]())
+    await cluster.finish<unknown>(cluster.at(2)[command]())
     await cluster.runFor(MINUTE_MS)
 
     expect(cluster.heads()).toEqual(["-", "-", "-"])

@@ -199,7 +199,11 @@ test("under strict the user decides whether the previous pair is used again, and
   expect(cluster.world.server.counts.posts).toBe(1)
 
   const holder = cluster.member(LIAR).id
-  expect(await cluster.at(1).takeOver(true)).toEqual({ type: "risky", because: "refused", holder })
+  expect(await cluster.finish(cluster.at(1).takeOver(true))).toEqual({
+    type: "risky",
+    because: "refused",
+    holder,
+  })
   await cluster.finish(cluster.at(1).takeOver(false))
   await cluster.until("the former pair was refreshed", () => cluster.all("1.3"))
 

@@ -216,6 +216,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   #commandsTable(endpoint: () => TokenEndpoint | null): ReturnType<typeof fleetCommands> {
     const { clock, send, server } = this.#options
     return fleetCommands({
+      catchUp: () => withTimeoutOrNull(clock, START_MS, this.#read()),
       endpoint,
       isElsewhere: () => {
         const { lock } = this.#stateMachine.state
@@ -297,7 +298,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return fleetStatus(this.#view(), this.#login.stage(), this.token())
   }
 
-  confirm(): Promise<void> {
+  catchUp(): Promise<void> {
     return this.#read()
   }
 

@@ -55,7 +55,9 @@ test("at an idempotent server, a lost request of a login with two APIs isn't tak
   await fleet.runFor(60_000)
 
   expect(fleet.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
-  expect(await fleet.login(1).run("take-over", { preview: true })).toMatchObject({ type: "risky" })
+  const preview = fleet.login(1).run("take-over", { preview: true })
+  await fleet.runFor(1_000)
+  expect(await preview).toMatchObject({ type: "risky" })
 })
 
 test("a process of a fleet renews the token of a second API before it ends, if a caller has used it", async () => {

@@ -5,14 +5,15 @@
  */
 
 import { isFullMember } from "../state/members.ts"
-import type { ClockReadings, Report, TokenPair } from "../types.ts"
+import type { ClockReadings, LockNumber, RefreshLock, Report, TokenPair } from "../types.ts"
 import type { LocalFallbackOutcome } from "./offline.ts"
 import type { PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
 
 export class Takeover {
   readonly #parts: PlannerParts
-  #isWaitingForLock = false
+  /** Set while the consent waits for the refresh lock. It covers only the lock that it names. */
+  #waiting: { readonly replaces: LockNumber | null } | null = null
   /** What became of the previous refresh token, since the current pair was committed. */
   #previous: "untried" | "sent" | "rejected" = "untried"
 
@@ -22,7 +23,7 @@ export class Takeover {
 
   /** True if this member may replace another member's refresh lock, once. */
   get isWaitingForLock(): boolean {
-    return this.#isWaitingForLock
+    return this.#waiting !== null
   }
 
   get wasPreviousRejected(): boolean {
@@ -48,17 +49,26 @@ export class Takeover {
     consent.given(at)
     if (own.allow()) return
     if (leader === null) offline.allow()
-    else this.#isWaitingForLock = true
+    else this.#waiting = { replaces: state.lock?.number ?? null }
   }
 
-  /** If this member holds the refresh lock now, the lock takes the consent over. */
-  lockChanged(): void {
-    if (this.#isWaitingForLock && this.#parts.own.allow()) this.#isWaitingForLock = false
+  /**
+   * If this member holds the refresh lock now, the lock takes the consent over. If another member
+   * has taken it since the consent, the consent ends.
+   */
+  lockChanged(lock: RefreshLock | null): void {
+    const { consent, own } = this.#parts
+    if (this.#waiting === null) return
+    if (!own.allow()) {
+      if (lock === null || lock.number === this.#waiting.replaces) return
+      consent.withdraw()
+    }
+    this.#waiting = null
   }
 
   currentPairChanged(): void {
     this.#previous = "untried"
-    this.#isWaitingForLock = false
+    this.#waiting = null
     this.#parts.consent.withdraw()
   }
 

@@ -81,8 +81,9 @@ export const PROTOCOL = 5
  * 7. A logout may be limited to a login that the server has rejected.
  * 8. A revocation may include a standby login.
  * 9. The command `witness-storage`.
+ * 10. The calls `catch-up` and `confirm`.
  */
-export const LEVEL = 9
+export const LEVEL = 10
 /**
  * The longest frame that an IPC client may send, in bytes. A login with its tokens is many times
  * shorter.
@@ -106,9 +107,15 @@ type CommandCall<C extends CommandName> = C extends CommandName
   ? { readonly type: C } & CommandArgument<C>
   : never
 
-export type IpcCall =
-  /** `look` only asks for a response, which brings the newest view. */
-  { readonly type: "look" | "suspend" } | CommandCall<CommandName>
+/**
+ * The calls that are not commands of the cluster, each with the {@link LEVEL} in which it was added.
+ * `look` only asks for a response, which brings the newest view.
+ */
+const PLAIN_CALLS = { look: 0, suspend: 0, "catch-up": 10, confirm: 10 } as const
+
+type PlainCall = keyof typeof PLAIN_CALLS
+
+export type IpcCall = { readonly type: PlainCall } | CommandCall<CommandName>
 
 /** The result of a call. Each call has its own field, and the other fields are null. */
 export interface CallResult {
@@ -250,7 +257,7 @@ export function callProblem(call: IpcCall, primary: Greeting): QuorateError | nu
 
 /** Returns the {@link LEVEL} of the oldest host that can do all that the call asks for. */
 function levelNeeded(call: IpcCall): number {
-  if (isNoCommand(call.type)) return 0
+  if (isNoCommand(call.type)) return PLAIN_CALLS[call.type]
   if (call.type === "logout") {
     // An older primary process would log out even if the server has not rejected the login.
     if (call.refused === true) return 7
@@ -294,9 +301,8 @@ const proofBytes = maybe(
   ),
 )
 
-/** True for calls that are not commands of the cluster. */
-function isNoCommand(type: IpcCall["type"]): type is "look" | "suspend" {
-  return type === "look" || type === "suspend"
+export function isNoCommand(type: IpcCall["type"]): type is PlainCall {
+  return Object.hasOwn(PLAIN_CALLS, type)
 }
 
 function call(value: unknown, where: string): IpcCall {
@@ -369,7 +375,7 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   remove: { level: 0, argument: shape({ member: text, holderIsGone: flag }), answer: null },
   revoke: { level: 0, argument: shape({ standby: maybe(deletedLogin) }), answer: "revoked" },
 }
-const CALLS = ["look", "suspend", ...(Object.keys(COMMANDS) as CommandName[])] as const
+const CALLS = Object.keys({ ...PLAIN_CALLS, ...COMMANDS }) as IpcCall["type"][]
 
 export const EMPTY_CALL_RESULT: CallResult = {
   token: null,

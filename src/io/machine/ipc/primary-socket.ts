@@ -28,6 +28,7 @@ import {
   type IpcCall,
   type IpcClientFrame,
   type Hello,
+  isNoCommand,
   type PrimaryFrame,
   type PrimaryView,
   EMPTY_CALL_RESULT,
@@ -335,9 +336,11 @@ class PrimaryServer {
 
   async #perform(call: IpcCall): Promise<CallResult> {
     const { type, ...argument } = call
-    if (type === "look") return EMPTY_CALL_RESULT
-    if (type !== "suspend") return toCallResult(type, await this.#coordinator.run(type, argument))
-    await this.#coordinator.suspend()
+    const coordinator = this.#coordinator
+    if (!isNoCommand(type)) return toCallResult(type, await coordinator.run(type, argument))
+    if (type === "suspend") await coordinator.suspend()
+    if (type === "catch-up") await coordinator.catchUp?.()
+    if (type === "confirm") await coordinator.confirmState?.()
     return EMPTY_CALL_RESULT
   }
 }

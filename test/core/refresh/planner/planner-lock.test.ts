@@ -215,6 +215,13 @@ describe("the user's consent", () => {
     ])
   })
 
+  test("the user's consent doesn't replace a refresh lock that was taken after it", () => {
+    const bench = new Bench("b", STRICT)
+    bench.step({ type: "consent" })
+
+    expect(typesOf(bench.commit(lock("c")))).not.toContain("propose")
+  })
+
   // Once the request was sent, and sent again when its response was lost. The user had accepted the
   // risk of the first request only.
   test("the user's consent allows one request: its refresh lock is not sent again if it is in doubt", () => {

@@ -8,6 +8,7 @@ import {
   quote,
   type QuorateError,
   retryableError,
+  tryOrNull,
   usageError,
   quotedNames,
 } from "#base/errors"
@@ -27,6 +28,7 @@ import {
   waitForClusterState,
   withSession,
 } from "../../with-session.ts"
+import { catchUp } from "#plugin/handover"
 import { waitUntil } from "#plugin/wait"
 import { otherDevices } from "#plugin/devices"
 import { agreeToLeave } from "./leave.ts"
@@ -72,6 +74,9 @@ export async function remove(
   const done = await runWithConfirmation(context, mayNotAsk, (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
+      // The device may have joined while this one was idle.
+      if (tryOrNull(() => memberMeant(meant, session.status().members)) === null)
+        await catchUp(session)
       const before = session.status()
       const member = memberToRemove(meant, before.members, profile)
       const keep = kept.map((device) => memberMeant(device, before.members).id)

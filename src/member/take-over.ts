@@ -1,0 +1,111 @@
+/**
+ * The command `take-over`: tells the user the risk, and passes their consent on to the planner. The
+ * consent covers what the last preview has shown. Without a preview, it covers the refresh lock that
+ * this member knew at the call.
+ */
+
+import { QuorateError, quote } from "../core/base/errors.ts"
+import type { Clock } from "../core/ports/clock.ts"
+import { findMemberById } from "../core/refresh/state/members.ts"
+import type { ClusterState, LockNumber, MemberId, TokenPair } from "../core/refresh/types.ts"
+import type { TakeOverPreview } from "../core/status/takeover-risk.ts"
+import type { LoginRunner } from "./login-runner.ts"
+import type { Rejoin } from "./membership/rejoin.ts"
+import type { LogViews } from "./raft/views.ts"
+import type { PreviousTokens } from "./state/previous-tokens.ts"
+
+export interface TakeOverOptions {
+  readonly clock: Clock
+  readonly loginRunner: LoginRunner
+  readonly previousTokens: PreviousTokens
+  readonly rejoin: Rejoin
+  readonly self: MemberId
+  readonly views: LogViews
+}
+
+/** What the user knew when they decided. */
+interface Seen {
+  readonly lock: LockNumber | null
+  /** True if they were told that there is no risk. */
+  readonly isSafe: boolean
+}
+
+interface Assessment {
+  readonly risk: TakeOverPreview
+  /** The pair to try if the current one was rejected. */
+  readonly previous: TokenPair | null
+}
+
+/** A consent that comes later than this after a preview isn't the response to it, in ms. */
+const PREVIEW_MS = 600_000
+
+export class TakeOverCommand {
+  readonly #options: TakeOverOptions
+  #preview: (Seen & { readonly untilMs: number }) | null = null
+
+  constructor(options: TakeOverOptions) {
+    this.#options = options
+  }
+
+  async preview(): Promise<TakeOverPreview> {
+    const { clock, views } = this.#options
+    const { risk } = this.#assess({ isConfirmed: await views.tryConfirm() })
+    const lock = views.applied.lock?.number ?? null
+    this.#preview = { lock, isSafe: risk.type === "safe", untilMs: clock.nowMs() + PREVIEW_MS }
+    return risk
+  }
+
+  /** @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the user hasn't seen. */
+  async consent(): Promise<TakeOverPreview> {
+    const { loginRunner, rejoin, self, views } = this.#options
+    const before = views.applied
+    const seen = this.#takePreview() ?? { lock: before.lock?.number ?? null, isSafe: false }
+    const { previous, risk } = this.#assess({ isConfirmed: await views.tryConfirm() })
+    if (risk.type === "hopeless") return risk
+    if (rejoin.waitsToRejoin) {
+      const message =
+        "this device is still checking with the others whether its files are up to date"
+      throw new QuorateError("NO_QUORUM", "retryable", message, { hint: "try again in a minute" })
+    }
+    const { lock, pair } = views.applied
+    const hasNewPair = pair?.lineage !== before.pair?.lineage
+    if (risk.type === "risky") {
+      if (lock !== null && lock.holder !== self && lock.number !== seen.lock)
+        throw unseenLock(views.applied, lock.holder)
+      if (seen.isSafe || hasNewPair) throw otherRisk(risk.because)
+    }
+    // The consent was for the old pair. The new one is refreshed as usual, if that is due.
+    if (hasNewPair) loginRunner.used()
+    else loginRunner.decide({ type: "consent", previous })
+    return risk
+  }
+
+  #takePreview(): Seen | null {
+    const preview = this.#preview
+    this.#preview = null
+    return preview !== null && this.#options.clock.nowMs() < preview.untilMs ? preview : null
+  }
+
+  #assess({ isConfirmed }: { readonly isConfirmed: boolean }): Assessment {
+    const { loginRunner, previousTokens, rejoin } = this.#options
+    const { commands, planner } = loginRunner
+    const previous = planner.wasPreviousRejected ? null : previousTokens.untriedPrevious()
+    const knowsAll = isConfirmed && !rejoin.waitsForOthers
+    return { previous, risk: commands.previewTakeOver(knowsAll, previous !== null) }
+  }
+}
+
+const ASK_AGAIN = { hint: "start the takeover again, to see the present risk" }
+
+function unseenLock(state: ClusterState, holder: MemberId): QuorateError {
+  const name = quote(findMemberById(state, holder)?.name ?? holder)
+  const message = `nothing was sent, because it has turned out that ${name} has begun a refresh`
+  return new QuorateError("HOLDS_TURN", "refused", message, ASK_AGAIN)
+}
+
+function otherRisk(because: string): QuorateError {
+  const message = `nothing was sent, because the risk of a takeover has changed (${because})`
+  return because === "no_quorum"
+    ? new QuorateError("NO_QUORUM", "retryable", message, ASK_AGAIN)
+    : new QuorateError("HOLDS_TURN", "refused", message, ASK_AGAIN)
+}

@@ -1,0 +1,58 @@
+/**
+ * The waits of an interactive login for its cluster. The user isn't asked without a quorum, because
+ * the cluster could not store the login.
+ */
+
+import { isQuorateError } from "../../core/base/errors.ts"
+import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
+import { raceWithAbort } from "../keep-alive.ts"
+import { isReady, waitUntil } from "../wait-for-status.ts"
+
+type Cluster = Pick<Coordinator, "catchUp" | "clock" | "confirmState" | "status">
+
+/** How long to wait for a coordinator that can't confirm its state, in ms. */
+const READY_MS = 10_000
+/** The pause between two searches for a quorum, in ms. */
+const SEARCH_PAUSE_MS = 1_000
+
+/**
+ * Waits until this process knows every earlier login, so that it doesn't take one of them for a
+ * login that competes with its own.
+ *
+ * @returns false if no quorum responds, or if the login has ended.
+ */
+export async function confirmState(cluster: Cluster, ended: AbortSignal): Promise<boolean> {
+  try {
+    return await raceWithAbort(confirmOrWait(cluster, ended), ended)
+  } catch (error) {
+    if (ended.aborted) return false
+    if (!isQuorateError(error) || error.code !== "NO_QUORUM") throw error
+    // The election at a slow storage witness may have used up the time.
+    return cluster.status().quorum && confirmState(cluster, ended)
+  }
+}
+
+/** Neither a fleet nor a primary process of 0.8.0 or older can confirm. */
+async function confirmOrWait(cluster: Cluster, ended: AbortSignal): Promise<boolean> {
+  if ((await cluster.confirmState?.()) === true) return true
+  await cluster.catchUp?.()
+  return waitUntil(cluster, ended, READY_MS, isReady)
+}
+
+/**
+ * Waits for a quorum, and keeps asking for one, because an idle member doesn't search.
+ *
+ * @returns false if the login has ended first.
+ */
+export async function findQuorum(cluster: Cluster, ended: AbortSignal): Promise<boolean> {
+  const hasQuorum = ({ quorum }: ClusterStatus): boolean => quorum
+  try {
+    while (!(await waitUntil(cluster, ended, SEARCH_PAUSE_MS, hasQuorum))) {
+      const search = cluster.confirmState?.().catch(() => false)
+      if (search !== undefined) await raceWithAbort(search, ended)
+    }
+    return true
+  } catch {
+    return false
+  }
+}

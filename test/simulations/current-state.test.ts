@@ -1,0 +1,308 @@
+// Two computers share a storage witness and can't reach each other. The desk runs and is idle while
+// the laptop acts, so its state is hours old although it reports a quorum.
+// @module-tag long
+
+import { describe, expect, onTestFinished, test, vi } from "vitest"
+
+import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { endpoint } from "../../cluster/simulate/world/member.ts"
+import { StorageError } from "../../src/core/ports/witness-storage.ts"
+import { Apart } from "./storage-household.ts"
+
+async function idleDesk(): Promise<Apart> {
+  const apart = await Apart.paired()
+  await apart.open(apart.desk)
+  await apart.open(apart.laptop)
+  return apart
+}
+
+async function laptopLeaves(apart: Apart): Promise<void> {
+  apart.off(apart.laptop)
+  await apart.home.runFor(HOUR_MS / 2)
+}
+
+async function grantExpires(apart: Apart): Promise<void> {
+  const { desk, home, laptop } = apart
+  home.world.server.revoke(1)
+  await home.runFor(2 * HOUR_MS)
+  for (const device of [desk, laptop]) {
+    await expect(home.getToken(device)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+    await home.runFor(60_000)
+  }
+}
+
+async function deskLogsOut(apart: Apart): Promise<void> {
+  await apart.run(apart.desk, "logout", {})
+  await apart.home.runFor(60_000)
+}
+
+/** The laptop gets a new pair, and goes off before the storage has it. */
+async function laptopLeavesWithLock(apart: Apart): Promise<void> {
+  const { home, laptop, storage } = apart
+  const { counts } = home.world.server
+  const before = counts.refreshes
+  laptop.application.session.getToken({ mode: "force" }).catch(() => {})
+  while (counts.refreshes === before) await home.runFor(5)
+  storage.fault = () => "request lost"
+  await home.runFor(500)
+  apart.off(laptop)
+  storage.fault = () => null
+  await home.runFor(60_000)
+}
+
+async function timeOf({ home }: Apart, work: () => Promise<unknown>): Promise<number> {
+  const startMs = home.nowMs
+  await work()
+  return home.nowMs - startMs
+}
+
+function failStorage({ storage }: Apart): void {
+  storage.refusal = () => new StorageError("unreachable")
+}
+
+describe("before a device reports that a login is needed", () => {
+  test.for([grantExpires, deskLogsOut])("it finds the other's new login: %o", async (end) => {
+    const apart = await idleDesk()
+    const { desk, home, laptop } = apart
+    await end(apart)
+    await home.logIn(laptop)
+    const { accessToken } = await home.getToken(laptop)
+    await laptopLeaves(apart)
+    expect(desk.status().stage).toBe("relogin")
+
+    expect(await home.getToken(desk)).toMatchObject({ accessToken })
+    expect(apart.harm).toEqual([])
+  })
+
+  test("a call that can't wait starts the look for the next call", async () => {
+    const apart = await idleDesk()
+    const { desk, home, laptop } = apart
+    await deskLogsOut(apart)
+    await home.logIn(laptop)
+    await laptopLeaves(apart)
+    const { session } = desk.application
+
+    expect(() => session.peekToken()).toThrow(expect.objectContaining({ code: "LOGIN_REQUIRED" }))
+    await home.runFor(5_000)
+    expect(session.peekToken().epoch).toBe(3)
+  })
+
+  test("it only reads, at most every 5 s, and not while nobody asks", async () => {
+    const apart = await idleDesk()
+    const { desk, home, storage } = apart
+    await grantExpires(apart)
+    const before = { ...storage.counts }
+
+    for (const endMs = home.nowMs + 60_000; home.nowMs < endMs; await home.runFor(100))
+      await expect(home.getToken(desk)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+    const reads = storage.counts.reads - before.reads
+    expect(reads).toBeGreaterThan(1)
+    expect(reads).toBeLessThanOrEqual(12)
+    await home.runFor(HOUR_MS)
+    expect(storage.counts).toEqual({ ...before, reads: before.reads + reads })
+  })
+
+  test("a storage that hangs delays only the first caller, by 5 s", async () => {
+    const apart = await idleDesk()
+    const { desk, home, storage } = apart
+    await deskLogsOut(apart)
+    storage.callMs = 60_000
+    const ask = (): Promise<void> =>
+      expect(home.getToken(desk)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+
+    expect(await timeOf(apart, ask)).toBe(5_000)
+    expect(await timeOf(apart, ask)).toBe(0)
+  })
+})
+
+describe("a login", () => {
+  test("follows one that the device hadn't heard of, and its confirmation writes nothing", async () => {
+    const apart = await idleDesk()
+    const { desk, home, laptop, storage } = apart
+    await home.logIn(laptop)
+    await laptopLeaves(apart)
+    const { writes } = storage.counts
+
+    await home.logIn(desk)
+
+    expect(await home.getToken(desk)).toMatchObject({ epoch: 3 })
+    expect(storage.counts.writes - writes).toBe(1)
+  })
+
+  test("is answered within 30 s, however late its confirmation comes", async () => {
+    const apart = await idleDesk()
+    const { desk, home, storage } = apart
+    storage.callMs = 25_000
+    const logIn = (): Promise<void> =>
+      expect(home.logIn(desk)).rejects.toMatchObject({ code: "NO_QUORUM" })
+
+    expect(await timeOf(apart, logIn)).toBe(30_000)
+  })
+})
+
+describe("a revocation", () => {
+  function revokedTokens(): readonly unknown[] {
+    const spy = vi.spyOn(endpoint, "revoke")
+    onTestFinished(() => spy.mockRestore())
+    return spy.mock.calls
+  }
+
+  async function laptopRefreshes(apart: Apart): Promise<unknown> {
+    await apart.home.getToken(apart.laptop, { mode: "force" })
+    await apart.home.runFor(10_000)
+    await laptopLeaves(apart)
+    return expect.arrayContaining([apart.home.world.server.currentOf(1)])
+  }
+
+  test.for([1_000, 3_000])("names the newest token, with storage calls of %i ms", async (ms) => {
+    const apart = await idleDesk()
+    const revoked = revokedTokens()
+    const newest = await laptopRefreshes(apart)
+    apart.storage.callMs = ms
+
+    expect(await apart.run(apart.desk, "revoke", {})).toBe(true)
+    expect(revoked).toContainEqual(newest)
+  })
+
+  test("without the storage is sent at once, and the newest token follows later", async () => {
+    const apart = await idleDesk()
+    const { desk, home, storage } = apart
+    const revoked = revokedTokens()
+    const newest = await laptopRefreshes(apart)
+    failStorage(apart)
+
+    expect(await timeOf(apart, () => apart.run(desk, "revoke", {}))).toBeLessThan(6_000)
+    expect(revoked).toHaveLength(1)
+    storage.refusal = () => null
+    await home.runFor(HOUR_MS)
+    expect(revoked).toEqual([expect.anything(), newest])
+  })
+})
+
+describe("a takeover", () => {
+  test("has a preview that shows the lock that only the storage knew", async () => {
+    const apart = await idleDesk()
+    await laptopLeavesWithLock(apart)
+    const { writes } = apart.storage.counts
+
+    expect(await apart.run(apart.desk, "take-over", { preview: true })).toMatchObject({
+      type: "risky",
+      holder: apart.laptop.member.id,
+    })
+    expect(apart.storage.counts.writes).toBe(writes)
+  })
+
+  test.for([
+    { hasPreview: true, isKnown: false },
+    { hasPreview: true, isKnown: true },
+    { hasPreview: false, isKnown: false },
+  ])("replaces no lock that the user hasn't seen: %o", async ({ hasPreview, isKnown }) => {
+    const apart = await idleDesk()
+    const { desk, home } = apart
+    if (hasPreview) await apart.run(desk, "take-over", { preview: true })
+    await laptopLeavesWithLock(apart)
+    if (isKnown) await home.finish(desk.application.shared.catchUp())
+
+    await expect(apart.run(desk, "take-over", { preview: false })).rejects.toMatchObject({
+      code: "HOLDS_TURN",
+    })
+    await home.runFor(300_000)
+    expect(apart.harm).toEqual([])
+
+    // The user has seen it now.
+    await apart.run(desk, "take-over", { preview: false })
+    await home.runFor(60_000)
+    expect(home.world.server.counts.sentTwice).toBe(1)
+  })
+
+  test("that was called safe doesn't go ahead without a quorum", async () => {
+    const apart = await idleDesk()
+    const { desk, home } = apart
+    await apart.run(desk, "take-over", { preview: true })
+    failStorage(apart)
+
+    await expect(apart.run(desk, "take-over", { preview: false })).rejects.toMatchObject({
+      code: "NO_QUORUM",
+    })
+    await home.runFor(60_000)
+    expect(home.world.server.counts.refreshes).toBe(0)
+  })
+
+  test("and its preview work at once on a device that knows that it is offline", async () => {
+    const apart = await Apart.paired()
+    const { desk, home } = apart
+    failStorage(apart)
+    await apart.open(desk)
+    const risk = { type: "risky", because: "no_quorum", holder: null }
+
+    for (const preview of [true, false]) {
+      const run = (): Promise<void> =>
+        expect(apart.run(desk, "take-over", { preview })).resolves.toEqual(risk)
+      expect(await timeOf(apart, run)).toBe(0)
+    }
+    await home.runFor(5_000)
+    expect(home.world.server.counts.refreshes).toBe(1)
+  })
+})
+
+test("a removal finds a device that has joined while this one was idle", async () => {
+  const apart = await idleDesk()
+  const { desk, home, laptop } = apart
+  const { member } = await home.invite(laptop, "owner-only")
+  await home.runFor(60_000)
+  await laptopLeaves(apart)
+  expect(desk.status().members).toHaveLength(3)
+
+  await apart.run(desk, "remove", { member: member.id, holderIsGone: false })
+
+  expect(desk.status().members).toHaveLength(3)
+})
+
+describe("a device that catches up", () => {
+  test.for(["idle", "off"])("hands out only the newest token, after it was %s", async (was) => {
+    const apart = await idleDesk()
+    const { desk, home, laptop } = apart
+    const { accessToken: rejected } = await home.getToken(desk)
+    if (was === "off") apart.off(desk)
+    for (let refreshes = 0; refreshes < 3; refreshes += 1) {
+      await home.getToken(laptop, { mode: "force" })
+      await home.runFor(10_000)
+    }
+    await apart.on(desk)
+    const generations: unknown[] = []
+    desk.application.session.subscribe((event) => {
+      if (event.type === "token") generations.push(event.token?.generation)
+    })
+
+    expect(await home.getToken(desk, { rejected })).toMatchObject({ generation: 4 })
+    expect(generations).toEqual([4])
+  })
+
+  test("doesn't ask for a login because of a logout on the way", async () => {
+    const apart = await idleDesk()
+    const { desk, home, laptop } = apart
+    const { accessToken: rejected } = await home.getToken(desk)
+    await apart.run(laptop, "logout", {})
+    await home.runFor(10_000)
+    await home.logIn(laptop)
+    const stages: string[] = []
+    desk.application.shared.subscribe((event) => {
+      if (event.type === "status") stages.push(event.status.stage)
+    })
+
+    expect(await home.getToken(desk, { rejected })).toMatchObject({ epoch: 3 })
+    expect(stages).not.toContain("relogin")
+  })
+
+  test("names a leader only when it has applied that leader's log", async () => {
+    const apart = await idleDesk()
+    const { desk, home, laptop } = apart
+    apart.off(desk)
+    await home.getToken(laptop, { mode: "force" })
+    await home.runFor(10_000)
+    await apart.on(desk)
+
+    while (desk.status().leader === null) await home.world.step()
+    expect(desk.status()).toMatchObject({ generation: 2, quorum: true })
+  })
+})
