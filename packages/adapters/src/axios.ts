@@ -19,7 +19,7 @@ import {
   wantsNewDpopProof,
 } from "#http/authorization"
 import { isReadOnce } from "#http/fetch"
-import { RejectedTokens } from "#http/rejected-tokens"
+import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
 import { oldPackageError, quote, usageError } from "#base/errors"
 import type { Session } from "#api/types"
 
@@ -72,16 +72,6 @@ export function attachSession(
    * about other credentials.
    */
   const signed = new WeakMap<AxiosRequestHeaders, TokenToSend>()
-  const sign = (
-    config: InternalAxiosRequestConfig,
-    token: TokenToSend,
-    answer?: LastAnswer,
-  ): void => {
-    const url = URL.parse(instance.getUri(config), PAGE)?.href ?? ""
-    const line = { url, method: (config.method ?? "get").toUpperCase() }
-    for (const [name, value] of Object.entries(requestHeaders(token, line, answer)))
-      config.headers.set(name, value)
-  }
   const signing = request.use(async (config) => {
     const { headers } = config
     if (!("set" in headers)) throw oldPackageError("axios", "1")
@@ -94,7 +84,7 @@ export function attachSession(
     }
     if (known !== null && !known.has(originOf(instance.getUri(config)))) return config
     const token = await session.getToken(waitOf(config))
-    sign(config, token)
+    sign(instance, config, token)
     signed.set(headers, token)
     return config
   })
@@ -113,13 +103,22 @@ export function attachSession(
     // interceptors see the request and its response only once.
     const again = (): Promise<AxiosResponse> => instance.create().request(config)
     if (!isReadOnce(config.data) && wantsNewDpopProof(refused, status, challengeOf(headers))) {
-      sign(config, refused, { headers: pairsOf(headers) })
+      sign(instance, config, refused, { headers: pairsOf(headers) })
       return again()
     }
     const next = await rejected.replace(refused.accessToken, waitOf(config))
     if (next.accessToken === refused.accessToken || isReadOnce(config.data)) throw error
-    sign(config, next)
-    return again()
+    sign(instance, config, next)
+    try {
+      return await again()
+    } catch (second) {
+      const isRefused = (second as AxiosError).response?.status === 401
+      if (!isRefused || !deservesLastAttempt(next)) throw second
+      const last = await rejected.replace(next.accessToken, waitOf(config))
+      if (last.accessToken === next.accessToken) throw second
+      sign(instance, config, last)
+      return again()
+    }
   })
   return () => {
     request.eject(signing)
@@ -128,6 +127,18 @@ export function attachSession(
 }
 
 type LastAnswer = Parameters<typeof requestHeaders>[2]
+
+function sign(
+  instance: AxiosInstance,
+  config: InternalAxiosRequestConfig,
+  token: TokenToSend,
+  answer?: LastAnswer,
+): void {
+  const url = URL.parse(instance.getUri(config), PAGE)?.href ?? ""
+  const line = { url, method: (config.method ?? "get").toUpperCase() }
+  for (const [name, value] of Object.entries(requestHeaders(token, line, answer)))
+    config.headers.set(name, value)
+}
 
 function challengeOf(headers: AxiosResponse["headers"]): string | null {
   return pairsOf(headers).find(([name]) => name.toLowerCase() === "www-authenticate")?.[1] ?? null

@@ -50,6 +50,22 @@ test("the fetch adapter does not resend a stream after a rejection, and the next
   expect(as.counters().posts).toBe(2)
 })
 
+test("the axios adapter makes a third attempt if the second token came from another member", async () => {
+  const { session } = await loggedIn(await server())
+  const target = await api()
+  const client = axios.create({ baseURL: target.url })
+  attachSession(client, session)
+  const getToken = session.getToken.bind(session)
+  vi.spyOn(session, "getToken").mockImplementation(async (options) => {
+    const token = await getToken(options)
+    if (token.generation < 3) target.refuse(token.accessToken)
+    return { ...token, source: "adopted" }
+  })
+
+  expect((await client.post("", {})).status).toBe(200)
+  expect(target.seen).toHaveLength(3)
+})
+
 test("the axios adapter refreshes once for five rejected requests, and interceptors see one response each", async () => {
   const as = await server()
   const { session } = await loggedIn(as)

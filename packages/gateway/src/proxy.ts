@@ -22,7 +22,7 @@ import { httpAgentForUrl } from "#http/agent"
 import { addSystemAuthorities } from "#http/authorities"
 import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
 import { type Header, headersOf, forwardedHeaders } from "#http/headers"
-import { RejectedTokens } from "#http/rejected-tokens"
+import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
 import type { Session, Token } from "#api/types"
 import { headerRewriter, OUTSIDE_PATH, upstreamPathPrefix } from "./api-addresses.ts"
 import { problem, RequestProblem } from "./problem.ts"
@@ -214,7 +214,12 @@ export class Upstream {
     const next = await this.#rejected.replace(token.accessToken, { signal })
     if (!mayRepeat() || next.accessToken === token.accessToken) return answer
     answer.destroy()
-    return send({ token: next })
+    answer = await send({ token: next })
+    if (answer.statusCode !== 401 || !deservesLastAttempt(next)) return answer
+    const last = await this.#rejected.replace(next.accessToken, { signal })
+    if (!mayRepeat() || last.accessToken === next.accessToken) return answer
+    answer.destroy()
+    return send({ token: last })
   }
 
   async #send(

@@ -278,6 +278,19 @@ test("the gateway's proxy refreshes a rejected token once and repeats the reques
   expect(one.as.counters().posts).toBe(2)
 })
 
+test("the gateway's proxy makes a third attempt if the second token came from another member", async () => {
+  let requests = 0
+  const one = await behind((_, outgoing) => outgoing.writeHead(++requests < 3 ? 401 : 200).end())
+  const getToken = one.session.getToken.bind(one.session)
+  vi.spyOn(one.session, "getToken").mockImplementation(async (options) => ({
+    ...(await getToken(options)),
+    source: "adopted",
+  }))
+
+  expect((await one.ask("/upstream/x")).status).toBe(200)
+  expect(one.as.counters().posts).toBe(2)
+})
+
 test("the gateway's proxy streams bodies of any size both ways, until the API ends the request", async () => {
   const one = await behind((incoming, outgoing) => {
     if (incoming.url === "/base/echo") return void incoming.pipe(outgoing)

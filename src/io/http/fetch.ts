@@ -1,12 +1,13 @@
 /**
  * `fetch` with the access token, in Node and in browsers. If a request is rejected with 401 and its
- * body can be read twice, it is sent once more with the next token.
+ * body can be read twice, it is sent once more with the next token, or twice if that token
+ * came from another member.
  */
 
 import { isQuorateError, withErrorMessage } from "../../core/base/errors.ts"
 import { requestHeaders, type TokenToSend, wantsNewDpopProof } from "./authorization.ts"
 import { originGuard, type Origins } from "./origins.ts"
-import { RejectedTokens, type AccessTokenSource } from "./rejected-tokens.ts"
+import { deservesLastAttempt, RejectedTokens, type AccessTokenSource } from "./rejected-tokens.ts"
 
 /**
  * Makes a `fetch` for one session. A caller's signal ends the wait for a token and the request
@@ -34,17 +35,23 @@ export function fetchWith(
       await response.body?.cancel()
       response = await sendWithToken(copy(), init, token, response)
     }
-    if (response.status !== 401) return response
-    const renewed = rejected.replace(token.accessToken, wait)
-    // The token is replaced even if the request can't be repeated, so that the next request is not
-    // rejected as well. The caller gets the 401.
-    const next = await renewed.catch((error: unknown) => {
-      if (canRepeat) throw withResponse(error, response)
-      return token
-    })
-    if (!canRepeat || next.accessToken === token.accessToken) return response
-    await response.body?.cancel()
-    return sendWithToken(input, init, next)
+    const replace = async (used: TokenToSend, refused: Response): Promise<TokenToSend | null> => {
+      // The token is replaced even if the request can't be repeated, so that the next request is not
+      // rejected as well. The caller gets the 401.
+      const next = await rejected.replace(used.accessToken, wait).catch((error: unknown) => {
+        if (canRepeat) throw withResponse(error, refused)
+        return used
+      })
+      if (!canRepeat || next.accessToken === used.accessToken) return null
+      await refused.body?.cancel()
+      return next
+    }
+    const second = response.status === 401 ? await replace(token, response) : null
+    if (second === null) return response
+    if (!deservesLastAttempt(second)) return sendWithToken(input, init, second)
+    response = await sendWithToken(copy(), init, second)
+    const third = response.status === 401 ? await replace(second, response) : null
+    return third === null ? response : sendWithToken(input, init, third)
   }
 }
 

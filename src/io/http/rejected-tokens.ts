@@ -21,6 +21,14 @@ export interface AccessTokenSource<T> {
   getToken(options: TokenOptions): Promise<T>
 }
 
+/**
+ * True if a request that was rejected with this replacement too gets a last attempt. The token came
+ * from another member, and may be as old as the one that it has replaced.
+ */
+export function deservesLastAttempt(replacement: object): boolean {
+  return "source" in replacement && replacement.source === "adopted"
+}
+
 /** Each client of a session has its own instance. */
 export class RejectedTokens<T extends { readonly accessToken: string }> {
   readonly #session: AccessTokenSource<T>

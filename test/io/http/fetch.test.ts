@@ -35,3 +35,27 @@ test("an upload that cannot be sent again gets the API's own response, also when
   })
   expect(refused).toEqual(["a"])
 })
+
+test.for([
+  { source: "adopted", valid: "t3", sent: ["t1", "t2", "t3"], status: 200 },
+  { source: "adopted", valid: "none", sent: ["t1", "t2", "t3"], status: 401 },
+  { source: "refresh", valid: "none", sent: ["t1", "t2"], status: 401 },
+])("only a replacement from another member gets a third attempt: %o", async (story) => {
+  const sent: string[] = []
+  const api = createServer(({ headers }, response) => {
+    sent.push(headers.authorization?.replace("Bearer ", "") ?? "")
+    response.writeHead(sent.at(-1) === story.valid ? 200 : 401).end()
+  })
+  await new Promise<void>((resolve) => api.listen(0, "127.0.0.1", resolve))
+  onTestFinished(() => void api.close())
+  let generation = 1
+  const getToken = async ({ rejected }: { readonly rejected?: string }) => {
+    if (rejected !== undefined) generation += 1
+    return { accessToken: `t${generation}`, tokenType: "Bearer", source: story.source }
+  }
+  const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`
+
+  const { status } = await fetchWith({ getToken })(new Request(url, { method: "POST", body: "b" }))
+
+  expect({ sent, status }).toEqual({ sent: story.sent, status: story.status })
+})
