@@ -5,7 +5,7 @@
  */
 
 import { decodeRefusalCause } from "../refusal-cause.ts"
-import { isFullMember } from "../state/members.ts"
+import { isFullMember, wasRemoved } from "../state/members.ts"
 import { type ClusterState, isSameVersion, type MemberId, type TokenVersion } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
 import { isRefusedHereOnly } from "./refusals.ts"
@@ -65,6 +65,8 @@ export class LockRequests {
 
   /** Called on the leader when a member needs a newer pair than `wanted`. */
   onDemand(from: MemberId, wanted: TokenVersion, view: PlannerView): void {
+    // A holder that was removed may still be waiting for the server's response.
+    if (wasRemoved(view.state, from)) return
     const isRefused = decodeRefusalCause(view.state.lastFailure) !== null
     if (this.#mayAsk(wanted, view)) this.#offer(isRefused ? this.#self : from, wanted, view)
     else if (isRefusedHereOnly(view.state, this.#network())) this.#offerToOthers(from, wanted, view)
