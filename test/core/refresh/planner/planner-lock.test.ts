@@ -222,6 +222,14 @@ describe("the user's consent", () => {
     expect(typesOf(bench.commit(lock("c")))).not.toContain("propose")
   })
 
+  test("the user's consent outlasts entries that leave its refresh lock as it is", () => {
+    const bench = new Bench("b", state(KEYS, provider({ type: "strict" }), LOGIN, lock("c")))
+    bench.step({ type: "consent" })
+    bench.commit(report(4, DOUBT, "c"))
+
+    expect(bench.commit(lock("b", 1, 4, true), true)).toMatchObject([{ consent: true }])
+  })
+
   // Once the request was sent, and sent again when its response was lost. The user had accepted the
   // risk of the first request only.
   test("the user's consent allows one request: its refresh lock is not sent again if it is in doubt", () => {
