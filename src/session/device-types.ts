@@ -63,6 +63,8 @@ export interface InviteOptions {
    * @defaultValue only the new device dials
    */
   readonly dial?: string | undefined
+  /** A local address that leads to the port of `dial`. It is dialled and recorded too. @internal */
+  readonly tunnel?: string | undefined
   /**
    * The new member's access. `full`: it can decrypt all tokens and refresh. `owner-only`: it is a
    * read-only member, which can decrypt only access tokens. `witness`: it votes and relays, but

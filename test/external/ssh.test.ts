@@ -15,19 +15,17 @@ import {
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
 import { type ProgramResult, LocalNetwork, type Machine } from "../../cluster/machines.ts"
+import { programOf } from "../../cluster/programs.ts"
 import { builtExecutable } from "../process/built-executable.ts"
 import { visit } from "../process/cli/person.ts"
 import { dropIncoming } from "./laptop-network.ts"
 import { removeFolder } from "../helpers/folders.ts"
 
-let executable = ""
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
-beforeAll(() => void (executable = builtExecutable()))
 
 /**
  * Runs a shell script on a machine that has no Node on its path. Other tools are found as usual.
@@ -74,6 +72,7 @@ exec ${call}
 }
 
 test("the executable logs in without Node, and adds a second machine over SSH, on which it leaves a complete copy or none", async () => {
+  const executable = builtExecutable()
   const server = await startAuthorizationServer()
   onTestFinished(() => server.close())
   const directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))
@@ -126,12 +125,89 @@ test("the executable logs in without Node, and adds a second machine over SSH, o
   expect(invited).toMatchObject({ code: 0, stdout: "nas shares the login now.\n" })
   expect(invited.stderr).toContain("nas has quorate now")
   expect(invited.stderr).not.toContain("QUORATE1")
+  expect(invited.stderr).not.toContain("only through SSH")
   expect(hashOf(copy)).toBe(hashOf(executable))
   expect(tokens[0]).toMatchObject({ code: 0, stdout: expect.stringMatching(/./) })
   expect(tokens[1].stdout).toBe(tokens[0].stdout)
   expect(server.counters()).toMatchObject({ tokensSentTwice: 0 })
   expect(existsSync(join(directory, "laptop/.local/bin"))).toBe(false)
 }, 900_000)
+
+/** A laptop with a login, and a server that has quorate. Only its SSH port is open. */
+async function onlySsh() {
+  const server = await startAuthorizationServer({ secondLogin: "single-grant" })
+  onTestFinished(() => server.close())
+  const directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))
+  onTestFinished(() => removeFolder(directory))
+  const network = await LocalNetwork.make(directory)
+  onTestFinished(() => network.close())
+  const port = Number(new URL(server.issuer).port)
+  const laptop = await network.machine("laptop", 2, port)
+  const nas = await network.machine("nas", 3, port)
+  await connect(laptop, nas, "10.77.0.3")
+  dropIncoming(laptop)
+  dropIncoming(nas, 22)
+  const command = `#!/bin/sh\nexec ${process.execPath} ${programOf("packages/cli/src/entry.ts")} "$@"\n`
+  for (const bin of [
+    join(laptop.home, "bin"),
+    join(nas.home, "bin"),
+    join(nas.home, ".local/bin"),
+  ]) {
+    mkdirSync(bin, { recursive: true })
+    writeFileSync(join(bin, "quorate"), command, { mode: 0o755 })
+  }
+  const storage = join(directory, "private.git")
+  execFileSync("git", ["init", "--quiet", "--bare", storage])
+  await laptop.run([
+    "init",
+    "--issuer",
+    server.issuer,
+    "--client-id",
+    server.clientId,
+    "--key",
+    "file",
+  ])
+  await laptop.run(["login", "--import", "-"], JSON.stringify(await server.mint()))
+  const refreshInTurn = async (): Promise<void> => {
+    for (const machine of [nas, nas, laptop, laptop])
+      expect(await script(machine, `exec quorate token --force`)).toMatchObject({ code: 0 })
+    // A device's first command may only find the other one's token.
+    expect(server.counters().refreshes).toBeGreaterThanOrEqual(3)
+    expect(server.counters().tokensSentTwice).toBe(0)
+  }
+  return { laptop, nas, refreshInTurn, storage }
+}
+
+test("a server with only SSH open is paired through it, and gets the storage witness that the user names", async () => {
+  const { laptop, refreshInTurn, storage } = await onlySsh()
+  await laptop.quorate("run").prints("started")
+
+  const terminal = 'script -qec "quorate invite --ssh nas" /dev/null'
+  const invited = await script(laptop, `while sleep 1; do echo ${storage}; done | ${terminal}`)
+
+  expect(invited.code, invited.stdout).toBe(0)
+  expect(invited.stdout).toMatch(
+    /reached only through SSH[^]*Its URL[^]*witness on nas[^]*both devices have/,
+  )
+  await refreshInTurn()
+}, 300_000)
+
+test("without a terminal, the commands for the storage witness are named, and the inviter keeps its vote", async () => {
+  const { laptop, nas, refreshInTurn, storage } = await onlySsh()
+
+  const invited = await script(laptop, "exec quorate invite --ssh nas")
+
+  expect(invited).toMatchObject({ code: 0, stdout: "nas shares the login now.\n" })
+  expect(invited.stderr).toContain("Run `quorate witness URL` here, and then on nas.")
+  const tokenOf = (machine: Machine) => script(machine, `exec quorate token`)
+  expect(await tokenOf(nas)).toMatchObject({ code: 0, stdout: (await tokenOf(laptop)).stdout })
+  expect((await laptop.run(["devices"])).stdout).toMatch(/laptop.*leader/)
+  for (const machine of [laptop, nas])
+    expect(await script(machine, `exec quorate witness ${storage}`)).toMatchObject({
+      code: 0,
+    })
+  await refreshInTurn()
+}, 300_000)
 
 const hashOf = (file: string): string =>
   createHash("sha256").update(readFileSync(file)).digest("hex")

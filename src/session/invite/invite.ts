@@ -62,6 +62,7 @@ export async function openInvitation(
     listen: record.listen,
     memberPort,
     dial,
+    tunnel: options.tunnel === undefined ? undefined : asMultiaddr(options.tunnel),
     clock: systemClock,
     lifetimeMs,
     admit: (applicant) => {

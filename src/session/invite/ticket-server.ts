@@ -39,6 +39,8 @@ export interface InvitationOptions {
   readonly memberPort?: MemberPort | undefined
   /** The multiaddr at which to dial the new device, if it may not be able to reach this one. */
   readonly dial?: string | undefined
+  /** Another multiaddr that leads to the port of `dial`. */
+  readonly tunnel?: string | undefined
   readonly clock: Clock
   readonly lifetimeMs: number
   /** Asks the cluster to admit the device. @throws QuorateError */
@@ -121,7 +123,7 @@ export class Invitation {
     this.ended = new Promise((resolve) => (this.#end = resolve))
     void this.ended.then(() => (this.#hasEnded = true))
     this.#cancel = clock.timer(clock.nowMs() + lifetimeMs, () => void this.#close("expired"))
-    if (dial !== undefined) void this.#keepDialling(dial)
+    for (const address of dialled(options)) void this.#keepDialling(address)
   }
 
   /** Admits no device from now on. Does nothing if the invitation has ended. */
@@ -208,7 +210,7 @@ export class Invitation {
   }
 
   async #verdict(applicant: Applicant, joiner: Joiner): Promise<JoinReply> {
-    const { admit, confirm, dial, name } = this.#options
+    const { admit, confirm, name } = this.#options
     if (this.#isOver()) return { type: "refused", reason: "expired" }
     try {
       if (confirm !== null && !(await confirm(joiner)))
@@ -218,7 +220,7 @@ export class Invitation {
       // Devices that run 0.1.0 don't send their level, which is 1.
       const { level = 1 } = applicant
       // The device may not know this address itself: a cloud server's is on none of its interfaces.
-      const known = dial === undefined ? [] : [dial]
+      const known = dialled(this.#options)
       const addresses = [...new Set([...known, ...applicant.addresses])].slice(0, ADDRESSES_MAX)
       const admission = await admit({ ...applicant, addresses, level })
       return { type: "welcome", inviter: name, admission }
@@ -234,6 +236,10 @@ export class Invitation {
   #isOver(): boolean {
     return this.#isClosed || this.#options.clock.uptimeMs() >= this.#expiresAtUptimeMs
   }
+}
+
+function dialled({ dial, tunnel }: InvitationOptions): readonly string[] {
+  return [dial, tunnel].filter((address) => address !== undefined)
 }
 
 /**

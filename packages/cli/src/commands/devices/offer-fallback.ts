@@ -22,13 +22,17 @@ const KNOWN_STORAGE = [
   "Its URL, the same as on the other device, or Enter to skip:",
 ].join("\n")
 
+/** Gives the storage's URL to the other device, once it is saved on this one. */
+type SetUpThere = (url: string) => Promise<void>
+
 /** Like {@link askForFallback}. If there is no question, the advice is printed instead. */
 export async function offerFallback(
   context: Context,
   status: ClusterStatus,
   logIn: LogInStandby,
+  setUpThere?: SetUpThere,
 ): Promise<void> {
-  if (context.output.json || (await askForFallback(context, status, logIn))) return
+  if (context.output.json || (await askForFallback(context, status, logIn, setUpThere))) return
   for (const line of precautionLines(status)) context.output.note(line)
 }
 
@@ -37,6 +41,7 @@ export async function askForFallback(
   context: Context,
   status: ClusterStatus,
   logIn: LogInStandby,
+  setUpThere?: SetUpThere,
 ): Promise<boolean> {
   const advice = advise(status)
   const [first] = advice.precautions
@@ -45,8 +50,8 @@ export async function askForFallback(
   // The setup of a storage witness needs the other device.
   const mayAddStorage = lacksUrl || status.quorum
   const { inAdvance } = advisesStandbyLogin(advice)
-  if (mayAddStorage && (await askForStorage(context, lacksUrl ? KNOWN_STORAGE : NEW_STORAGE)))
-    return true
+  const question = lacksUrl ? KNOWN_STORAGE : NEW_STORAGE
+  if (mayAddStorage && (await askForStorage(context, question, setUpThere))) return true
   if (inAdvance && (await askForStandby(context, status, logIn))) return true
   if (!mayAddStorage && !inAdvance) return false
   context.output.note("to be asked again: quorate up")
@@ -54,13 +59,19 @@ export async function askForFallback(
 }
 
 /** Asks until a URL is saved. @returns false if the user skips it. */
-async function askForStorage(context: Context, firstQuestion: string): Promise<boolean> {
+export async function askForStorage(
+  context: Context,
+  firstQuestion: string,
+  setUpThere?: SetUpThere,
+): Promise<boolean> {
   for (let question = firstQuestion; ; question = "Another URL, or Enter to skip:") {
     const url = await answered(question, context.signal)
     if (url === "") return false
     const error = await attempt(context, async () => [(await setUpWitness(context, url)).text])
     // After `NO_QUORUM` the URL is saved, and the error has said how the setup continues.
-    if (error === null || error.code === "NO_QUORUM") return true
+    if (error !== null && error.code !== "NO_QUORUM") continue
+    if (setUpThere !== undefined) await attempt(context, () => setUpThere(url).then(() => []))
+    return true
   }
 }
 

@@ -4,17 +4,15 @@
  * stdin, so no log or list of processes shows it.
  */
 
-import { execFile, spawn } from "node:child_process"
-import { createHash, randomInt } from "node:crypto"
+import { spawn } from "node:child_process"
+import { createHash } from "node:crypto"
 import { once } from "node:events"
 import { createReadStream, mkdtempSync, rmSync } from "node:fs"
-import { isIP } from "node:net"
 import { tmpdir } from "node:os"
 import { basename, dirname, join } from "node:path"
 import { Readable } from "node:stream"
 import { text } from "node:stream/consumers"
 import { pipeline } from "node:stream/promises"
-import { promisify } from "node:util"
 
 import { errorCodeOrNull } from "#base/errors"
 import { isQuorateExecutable } from "#internal/io/machine/child-program"
@@ -22,6 +20,7 @@ import { loginsDirectory } from "#internal/io/machine/profile"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { readExecutablePlatform } from "./executable-platform.ts"
+import { type SshRoute, tunnelOptions } from "./ssh-route.ts"
 
 // Commands for `sh` on the other machine. The user's own shell there gets them in single quotes.
 // Every shell passes such a text on unchanged, as long as it contains no single quotes, backslashes
@@ -45,12 +44,11 @@ const NEEDS_PROGRAM =
 const OTHER_PROGRAM = "specify an executable for that system: --program FILE"
 /** `ssh` ends with this code when it can't connect. It has printed why. */
 const NO_CONNECTION = 255
-/** The range in which members choose their ports, below those of outgoing connections. */
-const PORTS = [20_000, 32_000] as const
 
 export class SshHost {
+  /** The destination, as the user has given it. */
+  readonly name: string
   readonly #context: Context
-  readonly #host: string
   /**
    * Holds the socket of a connection that all steps share, so that the user types a password only
    * once.
@@ -60,7 +58,7 @@ export class SshHost {
   constructor(context: Context, host: string) {
     if (!/^[^\s-]\S*$/.test(host)) throw cliUsageError("--ssh must be a destination, as for `ssh`")
     this.#context = context
-    this.#host = host
+    this.name = host
     this.#directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))
   }
 
@@ -73,65 +71,74 @@ export class SshHost {
     const { output } = this.#context
     const { stdout } = await this.#run(LOOK, null)
     const [, there = "", installed = ""] = /^quorate-host\|(.*)\|(.*)$/m.exec(stdout) ?? []
-    if (there === "") throw cliUsageError(`${this.#host} has no POSIX shell`, BY_HAND)
-    if (installed !== "") return output.note(`${this.#host} has quorate already (${installed})`)
+    if (there === "") throw cliUsageError(`${this.name} has no POSIX shell`, BY_HAND)
+    if (installed !== "") return output.note(`${this.name} has quorate already (${installed})`)
     const file = program ?? (isQuorateExecutable() ? process.execPath : null)
-    if (file === null) throw cliUsageError(`${this.#host} has no quorate`, NEEDS_PROGRAM)
+    if (file === null) throw cliUsageError(`${this.name} has no quorate`, NEEDS_PROGRAM)
     const own = readExecutablePlatform(file)
     if (own === null) throw cliUsageError(`--program: ${file} is not a quorate executable`)
     if (own !== there)
-      throw cliUsageError(`${file} is for ${own}, and ${this.#host} is ${there}`, OTHER_PROGRAM)
-    output.note(`copying quorate to ${this.#host}`)
+      throw cliUsageError(`${file} is for ${own}, and ${this.name} is ${there}`, OTHER_PROGRAM)
+    output.note(`copying quorate to ${this.name}`)
     const hash = createHash("sha256")
     await pipeline(createReadStream(file), hash)
     const { code } = await this.#run(copy(hash.digest("hex")), createReadStream(file), ["-C"])
     if (code !== 0) {
       const problem = COPY_PROBLEMS[code ?? 0] ?? "the file can't be written there"
-      throw cliUsageError(`${this.#host}: ${problem}`, BY_HAND)
+      throw cliUsageError(`${this.name}: ${problem}`, BY_HAND)
     }
-    output.note(`${this.#host} has quorate now: ~/.local/bin/quorate`)
-  }
-
-  /**
-   * Returns the host that `ssh` connects to, with a random port, in case the machine can't reach
-   * this one. Returns undefined if the host says nothing about where the machine is, as with a
-   * forwarded port.
-   */
-  async addressToDial(): Promise<string | undefined> {
-    const { signal } = this.#context
-    const settings = await promisify(execFile)("ssh", ["-G", "--", this.#host], { signal }).catch(
-      () => null,
-    )
-    const [, name] = /^hostname (\S+)/m.exec(settings?.stdout ?? "") ?? []
-    if (name === undefined || /^(?:localhost$|127\.|::1$)/.test(name)) return undefined
-    if (isIP(name) === 6) return name.includes("%") ? undefined : `[${name}]:${randomInt(...PORTS)}`
-    return /^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/i.test(name)
-      ? `${name}:${randomInt(...PORTS)}`
-      : undefined
+    output.note(`${this.name} has quorate now: ~/.local/bin/quorate`)
   }
 
   /** Has the machine join, and keep running. The login gets the same name there. */
-  async join(ticket: string): Promise<void> {
-    const { profile } = this.#context
-    const isNamed = dirname(profile) === loginsDirectory()
-    const login = isNamed ? `--account ${basename(profile)} ` : ""
-    const command = `${PATH}exec quorate ${login}up -`
-    const { code, stdout } = await this.#run(command, Readable.from([`${ticket}\n`]))
-    for (const line of stdout.trimEnd().split("\n")) this.#context.output.note(`  ${line}`)
-    if (code !== 0) {
-      throw cliUsageError(
-        `${this.#host} did not join`,
-        "quorate printed the reason there; see above",
-      )
-    }
+  async join(ticket: string, route: SshRoute | undefined): Promise<void> {
+    const command = `${PATH}exec ${this.#quorate()} up -`
+    if (await this.#runAndShow(command, ticket, tunnelOptions(route))) return
+    const forwarding =
+      route?.tunnel === undefined
+        ? ""
+        : ". If only SSH is open there, its server has to allow TCP forwarding (AllowTcpForwarding)"
+    const hint = `quorate printed the reason there; see above${forwarding}`
+    throw cliUsageError(`${this.name} did not join`, hint)
   }
 
-  close(): void {
-    const forget = (): void => rmSync(this.#directory, { recursive: true, force: true })
-    if (process.platform === "win32") return forget()
-    spawn("ssh", [...this.#shared(), "-O", "exit", "--", this.#host], { stdio: "ignore" })
-      .on("error", () => {})
-      .on("close", forget)
+  /** The URL may contain a token, so it goes through stdin like the ticket. */
+  async setUpWitness(url: string): Promise<void> {
+    const { output } = this.#context
+    output.note(`setting up the storage witness on ${this.name}`)
+    const command = `${PATH}read -r url; exec ${this.#quorate()} witness -- "$url"`
+    if (await this.#runAndShow(command, url)) return output.note("both devices have the URL now")
+    throw cliUsageError(
+      `${this.name} can't use the storage witness yet`,
+      "correct what quorate has printed above, then run `quorate witness URL` there",
+    )
+  }
+
+  /** Ends the shared connection with its tunnel. A later step opens a new one. */
+  async disconnect(): Promise<void> {
+    if (process.platform === "win32") return
+    const child = spawn("ssh", [...this.#shared(), "-O", "exit", "--", this.name], {
+      stdio: "ignore",
+    })
+    await once(child, "close").catch(() => {})
+  }
+
+  async close(): Promise<void> {
+    await this.disconnect()
+    rmSync(this.#directory, { recursive: true, force: true })
+  }
+
+  #quorate(): string {
+    const { profile } = this.#context
+    const isNamed = dirname(profile) === loginsDirectory()
+    return isNamed ? `quorate --account ${basename(profile)}` : "quorate"
+  }
+
+  /** @returns true if the command has succeeded. */
+  async #runAndShow(command: string, line: string, options?: readonly string[]): Promise<boolean> {
+    const { code, stdout } = await this.#run(command, Readable.from([`${line}\n`]), options)
+    for (const said of stdout.trimEnd().split("\n")) this.#context.output.note(`  ${said}`)
+    return code === 0
   }
 
   /** Windows' own `ssh` can't share a connection. */
@@ -144,10 +151,10 @@ export class SshHost {
   async #run(
     command: string,
     input: Readable | null,
-    options: string[] = [],
+    options: readonly string[] = [],
   ): Promise<{ readonly code: number | null; readonly stdout: string }> {
     const { signal } = this.#context
-    const args = [...this.#shared(), ...options, "-T", "--", this.#host, `exec sh -c '${command}'`]
+    const args = [...this.#shared(), ...options, "-T", "--", this.name, `exec sh -c '${command}'`]
     const child = spawn("ssh", args, { stdio: ["pipe", "pipe", "inherit"], signal })
     const ended = once(child, "close") as Promise<[number | null]>
     try {
@@ -156,7 +163,7 @@ export class SshHost {
       const sent = input === null ? child.stdin.end() : pipeline(input, child.stdin).catch(() => {})
       const [stdout, [code]] = await Promise.all([text(child.stdout), ended, sent])
       if (code === NO_CONNECTION)
-        throw cliUsageError(`ssh cannot connect to ${this.#host}`, "see above")
+        throw cliUsageError(`ssh cannot connect to ${this.name}`, "see above")
       return { code, stdout }
     } catch (error) {
       signal.throwIfAborted()
