@@ -19,7 +19,7 @@ import { asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Applicant } from "../../io/wire/pairing.ts"
 import { checkProfileOption } from "../check-options.ts"
 import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
-import { whyCannotJoin } from "../profile/joinable.ts"
+import { isInUse } from "../profile/joinable.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { JoinClusterOptions, Joined } from "../types.ts"
 import { prepareJoin } from "./prepare-join.ts"
@@ -49,7 +49,7 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
  */
 export async function joinIfNeeded(options: JoinClusterOptions): Promise<Joined | null> {
   if (!hasCluster(options)) return joinCluster(options)
-  const isJoinable = whyCannotJoin(profileDirectory(options.profile)) === null
+  const isJoinable = !isInUse(profileDirectory(options.profile))
   if (!isJoinable || !mayBeUsable(options.ticket) || hasJoinedWith(options)) return null
   try {
     return await joinCluster(options)

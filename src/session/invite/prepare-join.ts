@@ -17,7 +17,7 @@ import type { BlobName } from "../../core/ports/storage.ts"
 import { type SqliteStorage, sqliteStorage } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
-import { hasLeft, whyCannotJoin } from "../profile/joinable.ts"
+import { hasLeft, refuseIfInUse, refuseIfPending } from "../profile/joinable.ts"
 import {
   hostLock,
   loadOrCreateIdentity,
@@ -90,12 +90,13 @@ export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array)
   const { capability = "full", listen, ...rest } = options
   const settings = parseSessionOptions({ ...rest, cluster: { listen } })
   const directory = openProfileDirectory(settings.profile)
-  refuseUnlessJoinable(directory)
+  refuseIfInUse(directory)
   const lock = hostLock(directory)
   try {
     // Another process may have logged in before this one got the lock.
-    refuseUnlessJoinable(directory)
+    refuseIfInUse(directory)
     const sealed = await openOrCreateKey(directory, settings)
+    refuseIfPending(directory, sealed)
     // The old keys of a removed member may be stolen, or in use on a copy of this disk.
     const identityBlob = hasLeft(directory) ? "next-identity" : "identity"
     const storage = sqliteStorage(directory.stateDb)
@@ -175,9 +176,4 @@ function writeProfile(
   // A member that has left never uses its standby login again, but the old epoch would stay.
   deleteStandbyFiles(directory.path)
   storage.startOver(blobs)
-}
-
-function refuseUnlessJoinable(directory: ProfileDirectory): void {
-  const error = whyCannotJoin(directory)
-  if (error !== null) throw error
 }

@@ -10,7 +10,6 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { joinCluster, type Session, type SessionOptions } from "../../../src/index.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
-import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
 import { visit } from "../../process/cli/person.ts"
 import { directory, loggedIn, login, open, server } from "../profiles.ts"
@@ -20,8 +19,8 @@ const soon = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 
 const ownId = (session: Session) => session.status().members.find(({ self }) => self)?.id ?? ""
 const voters = (session: Session) => session.status().members.filter(({ role }) => role === "voter")
 
-async function home(more: SessionOptions["cluster"] = {}) {
-  const as = await server()
+async function home(more: SessionOptions["cluster"] = {}, rotate = true) {
+  const as = await server({ rotate })
   const cluster = { listen, ...more }
   const { session: desk } = await loggedIn(as, { name: "desk", cluster })
   const provider = { issuer: as.issuer, clientId: as.clientId }
@@ -37,8 +36,8 @@ async function expectSameLogin(one: Session, other: Session): Promise<void> {
 }
 
 /** A laptop that has refreshed, and has then left. */
-async function homeAfterLeaving() {
-  const made = await home()
+async function homeAfterLeaving(rotate = true) {
+  const made = await home({}, rotate)
   const { ticket } = await made.desk.invite()
   const session = await open({ ...made.laptop, ticket })
   await session.getToken({ mode: "force" })
@@ -142,6 +141,29 @@ test("a device that has left joins again under new keys, but not with its old ti
   expect(as.counters().tokensSentTwice).toBe(0)
 })
 
+test("the last response of a server that doesn't rotate is no obstacle", async () => {
+  const { desk, laptop } = await homeAfterLeaving(false)
+
+  const again = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+
+  expect(await again.getToken()).toMatchObject({ epoch: 1 })
+})
+
+test("a device that was removed during its refresh keeps the new tokens, and doesn't join", async () => {
+  const { as, desk, laptop } = await home()
+  const session = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+  await session.getToken()
+  as.knobs.delayAfterCommitMs = 5_000
+  void session.getToken({ mode: "force" }).catch(() => {})
+  await soon(() => expect(as.counters().posts).toBe(1))
+  await desk.removeMember(ownId(session), { holderIsGone: true })
+  await soon(() => expect(session.status().cause).toBe("removed"))
+  await session.close()
+  const { ticket } = await desk.invite()
+
+  await vi.waitFor(() => expect(open({ ...laptop, ticket })).rejects.toThrow(/may lack/))
+})
+
 test("a removed device with a standby login gets only the tokens of its next cluster", async () => {
   const { as, desk, laptop } = await home()
   await login(as, desk)
@@ -164,13 +186,6 @@ const PENDING: Record<string, (profile: string) => void> = {
     const lock = machineLock(join(profile, "courier.lock"))
     onTestFinished(() => lock.close())
     expect(lock.tryAcquire()).toBe(true)
-  },
-  "tokens that the other devices may lack"(profile) {
-    const journal = sqliteJournal(join(profile, "courier.db"))
-    const key = { epoch: 1, generation: 2, parent: "parent", lock: 9, attempt: 1 }
-    journal.claim(key)
-    journal.answer(key, Uint8Array.of(1))
-    journal.close()
   },
   "a login that the server hasn't revoked"(profile) {
     const storage = sqliteStorage(join(profile, "state.db"))
