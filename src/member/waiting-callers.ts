@@ -18,6 +18,8 @@ import type { CallerWait } from "../core/status/status.ts"
 export const REMINDER_MS = 12_000
 /** Without a reminder for this long, in ms, no caller waits any more. */
 const FORGET_MS = REMINDER_MS + 4_000
+/** A caller that can't use a newer token either demands the next one within this time, in ms. */
+const NEXT_DEMAND_MS = 1_000
 
 interface OpenWait extends CallerWait {
   readonly demand: Demand
@@ -29,6 +31,8 @@ interface OpenWait extends CallerWait {
 export class WaitingCallers {
   /** One wait for each target. */
   readonly #waits = new Map<string, OpenWait>()
+  /** The waits that have brought a newer token, until a caller takes one. */
+  readonly #answered = new Map<string, CallerWait>()
 
   get isEmpty(): boolean {
     return this.#waits.size === 0
@@ -40,7 +44,9 @@ export class WaitingCallers {
     this.#dropEnded(token, nowMs)
     const key = keyOfTarget(demand.target ?? {})
     const isRejection = !demand.force && demand.target === undefined
-    const { rejectsToken = isRejection, sinceMs = nowMs } = this.#waits.get(key) ?? {}
+    const answered = this.#answered.get(key)
+    const beganMs = answered !== undefined && nowMs < answered.untilMs ? answered.sinceMs : nowMs
+    const { rejectsToken = isRejection, sinceMs = beganMs } = this.#waits.get(key) ?? {}
     // A token that an API has rejected stays unusable after its caller has given up.
     const untilMs = rejectsToken ? Infinity : nowMs + FORGET_MS
     const isReminded = nowMs - sinceMs >= REMINDER_MS / 2
@@ -49,6 +55,7 @@ export class WaitingCallers {
 
   /** A caller has taken the token. If no demand follows, the API accepts it after all. */
   used(nowMs: number): void {
+    this.#answered.clear()
     for (const [key, wait] of this.#waits)
       this.#waits.set(key, { ...wait, untilMs: Math.min(wait.untilMs, nowMs + FORGET_MS) })
   }
@@ -65,8 +72,11 @@ export class WaitingCallers {
   }
 
   #dropEnded(token: CurrentToken | null, nowMs: number): void {
-    for (const [key, { demand, untilMs }] of this.#waits)
-      if (untilMs <= nowMs || !isDemandUnmet(demand, token)) this.#waits.delete(key)
+    for (const [key, { demand, sinceMs, untilMs }] of this.#waits) {
+      if (nowMs < untilMs && isDemandUnmet(demand, token)) continue
+      this.#waits.delete(key)
+      if (nowMs < untilMs) this.#answered.set(key, { sinceMs, untilMs: nowMs + NEXT_DEMAND_MS })
+    }
   }
 }
 
