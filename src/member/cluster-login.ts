@@ -37,6 +37,9 @@ export interface ClusterLoginOptions {
   readonly isShortLived: boolean | undefined
 }
 
+/** A slow storage witness needs this long for a lost write, a read and an election, in ms. */
+const LOGOUT_MS = 20_000
+
 export class ClusterLogin {
   readonly finalResults: PostRemovalResults
   readonly localLogout: LocalLogout
@@ -88,6 +91,15 @@ export class ClusterLogin {
     this.loginRunner.stopWakeUps()
   }
 
+  /**
+   * Waits until the log has this device's logout, as long as a quorum is expected. On the way the
+   * member learns every pair and login that came before the logout.
+   */
+  async awaitLogout(): Promise<void> {
+    const { views } = this.#options.replicatedLog.parts
+    await views.tryUntil(() => !this.localLogout.isPending, LOGOUT_MS)
+  }
+
   /** A removed member has handed in the result of its last refresh. */
   finalResultReceived(from: MemberId, result: ResultEntry): void {
     if (this.finalResults.accepts(from, result))
@@ -136,7 +148,8 @@ export class ClusterLogin {
 
   compacted(): void {
     // A response for the current pair is left in the journal, and the log may lack the pair in it.
-    if (this.loginRunner.forgetHistory()) void this.loginRunner.effectRunner.offerFoundPairs()
+    if (this.loginRunner.journalCleanup.forgetHistory())
+      void this.loginRunner.effectRunner.offerFoundPairs()
   }
 
   batchDone(): void {

@@ -42,7 +42,7 @@ import { LoginCommands, type LogoutView } from "./login.ts"
 import type { Peers } from "./raft/peers.ts"
 import type { Proposals, SharedLog } from "./raft/proposals.ts"
 import { LockWatch } from "./refresh/lock-watch.ts"
-import { journalCleanup, JournalReader } from "./refresh/records.ts"
+import { JournalCleanup, JournalReader } from "./refresh/records.ts"
 import { ResultBuilder } from "./refresh/result.ts"
 import { EffectRunner } from "./refresh/run-effects.ts"
 import type { PeerKnowledge, RestoredDisk, SendGate } from "./refresh/send-gate.ts"
@@ -137,8 +137,7 @@ export interface LoginRunnerOptions {
 export class LoginRunner extends Announcer<CoordinatorEvent> {
   readonly commands: LoginCommands
   readonly effectRunner: EffectRunner
-  /** See `refresh/records.ts`. */
-  readonly forgetHistory: () => boolean
+  readonly journalCleanup: JournalCleanup
   readonly journalReader: JournalReader
   readonly lockWatch: LockWatch
   readonly offlineSender: OfflineSender
@@ -188,7 +187,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     // A refresh worker of an earlier run may still be sending for the refresh lock in the snapshot.
     this.sender.stateChanged()
     this.offlineSender = new OfflineSender(sending)
-    this.forgetHistory = journalCleanup({ endpoint, send, stateMachine, worker })
+    this.journalCleanup = new JournalCleanup({ endpoint, send, stateMachine, worker })
     this.journalReader = new JournalReader({ endpoint, resultBuilder, stateMachine, worker })
     this.lockWatch = new LockWatch({ proposals, self, stateMachine, watchdog: worker.watchdog })
     this.effectRunner = this.#effectRunner()
@@ -267,14 +266,14 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   #effectRunner(): EffectRunner {
     const { carryOver, clock, crypto, identity, log, owner, proposer } = this.#options
     const { self, stateMachine, transport } = this.#options
-    const { forgetHistory, journalReader, lockWatch, offlineSender, sender, targets } = this
+    const { journalCleanup, journalReader, lockWatch, offlineSender, sender, targets } = this
     return new EffectRunner({
       attempted: (event) => this.emit(event),
       carryOver,
       clock,
       crypto,
       decide: (input) => this.decide(input),
-      forgetHistory,
+      forgetHistory: () => journalCleanup.forgetHistory(),
       identity,
       isOver: () => owner.isOver,
       journalReader,

@@ -16,7 +16,8 @@ import type { DeletedLogin } from "../core/ports/commands.ts"
 import type { Crypto, Identity } from "../core/ports/crypto.ts"
 import type { SendExchange } from "../core/ports/token-endpoint.ts"
 import type { SurveyResponse } from "../core/ports/transport.ts"
-import type { Epoch, Lineage, MemberId } from "../core/refresh/types.ts"
+import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
+import type { Epoch, Lineage, MemberId, TokenPair } from "../core/refresh/types.ts"
 import type { LocalLogout } from "./local-logout.ts"
 import type { Proposals } from "./raft/proposals.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
@@ -45,14 +46,13 @@ const TIMEOUT_MS = 20_000
  *   it there.
  */
 export async function revokeLogin(options: RevocationOptions): Promise<boolean> {
-  const secret = currentSecret(options.stateMachine)
+  const secret = secretOf(options.stateMachine, options.stateMachine.state.pair)
   await options.logout()
   return secret !== null && (await revoked(options, secret)) === true
 }
 
 /** Returns null if there is no login, or if this member may not open its refresh token. */
-function currentSecret(stateMachine: StateMachine): RefreshSecret | null {
-  const { pair } = stateMachine.state
+function secretOf(stateMachine: StateMachine, pair: TokenPair | null): RefreshSecret | null {
   return pair && tryOrNull(() => stateMachine.refreshSecret(pair))
 }
 
@@ -82,6 +82,7 @@ export interface PendingRevocationsOptions {
   readonly crypto: Crypto
   readonly hasStandby: (() => boolean) | undefined
   readonly identity: Identity
+  readonly planner: RefreshPlanner
   readonly proposals: Proposals
   readonly send: SendExchange
   readonly stateMachine: StateMachine
@@ -93,6 +94,14 @@ export interface PendingRevocationsOptions {
   readonly replicatedLog: ReplicatedLog
   /** Returns the connected peers that respond now. */
   readonly survey: { ask(): Promise<ReadonlyMap<MemberId, SurveyResponse>> }
+}
+
+/** The two steps of a logout that revokes. */
+interface Logout {
+  /** Takes effect on this device within the call. */
+  logOut(): Promise<void>
+  /** Resolves when the log has the logout, or won't have it soon. */
+  committed(): Promise<void>
 }
 
 interface PendingRevocation {
@@ -195,12 +204,11 @@ export class PendingRevocations {
   }
 
   /** Logs out, and revokes the login at the server now or later. Also tries earlier ones again. */
-  async end(logout: () => Promise<void>, standby?: DeletedLogin): Promise<boolean> {
-    const { clock, localLogout, stateMachine, views } = this.#options
+  async end(logout: Logout, standby?: DeletedLogin): Promise<boolean> {
+    const { clock, stateMachine } = this.#options
     const { epoch, members, pair } = stateMachine.state
-    const secret = currentSecret(stateMachine)
     const fields = { sinceMs: clock.wallMs(), epoch }
-    const added: PendingRevocation[] = secret === null ? [] : [{ ...fields, secret }]
+    const added: PendingRevocation[] = this.#secrets().map((secret) => ({ ...fields, secret }))
     if (standby !== undefined) {
       const { refreshToken, terms: refreshParameters = null } = standby
       // Without a shared login, the peers have long been asking for a new one.
@@ -215,7 +223,7 @@ export class PendingRevocations {
     // After the logout no member has the refresh token any more.
     if (added.length > 0) this.#add(added)
     try {
-      await logout()
+      await logout.logOut()
     } catch (error) {
       // The logout may have taken effect although the disk failed.
       this.#tryLater()
@@ -224,12 +232,9 @@ export class PendingRevocations {
     // This may have begun before the logout.
     await this.#attempt
     const logins = this.#endable()
-    if (secret === null && logins.length === 0) return false
+    const isKnown = added.length > 0 || logins.length > 0
     // Until the log has the logout, it may have a newer token. The known one doesn't wait for that.
-    const [areOver] = await Promise.all([
-      this.#try(logins),
-      localLogout.verdict() === "end" && views.tryConfirm(),
-    ])
+    const [areOver] = await Promise.all([isKnown && this.#try(logins), logout.committed()])
     const newer = this.#endable().filter((one) => logins.every((old) => old.secret !== one.secret))
     return newer.length === 0 ? areOver : this.#try(newer)
   }
@@ -239,18 +244,26 @@ export class PendingRevocations {
    * pair of the same login, and some servers ignore the revocation of a token that was replaced.
    */
   stateChanged(): void {
-    const { clock, localLogout, stateMachine, views } = this.#options
+    const { clock, localLogout, views } = this.#options
     const { epoch, pair } = views.applied
     const isNew = pair !== null && pair.lineage !== this.#lineage
     this.#lineage = pair?.lineage
-    const secret = isNew && localLogout.revokedEpoch === epoch ? currentSecret(stateMachine) : null
-    if (secret === null) return
+    if (!isNew || localLogout.revokedEpoch !== epoch) return
     // There is a quorum again, so the peers are about to learn of the logout.
-    this.#add([{ sinceMs: clock.wallMs(), epoch, secret, isKnownToPeers: true }])
+    const fields = { sinceMs: clock.wallMs(), epoch, isKnownToPeers: true }
+    this.#add(this.#secrets().map((secret) => ({ ...fields, secret })))
     this.#tryLater()
   }
 
-  /** Only the newest token of a shared login is kept. */
+  /** The log's refresh token, and the one that this member uses if the log lacks it. */
+  #secrets(): readonly RefreshSecret[] {
+    const { planner, stateMachine } = this.#options
+    const { pair } = stateMachine.state
+    const own = planner.uncommittedPair?.lineage === pair?.lineage ? null : planner.uncommittedPair
+    return [pair, own].flatMap((one) => secretOf(stateMachine, one) ?? [])
+  }
+
+  /** The new tokens of a shared login replace its earlier ones. */
   #add(added: readonly PendingRevocation[]): void {
     const isShared = ({ isStandby }: PendingRevocation): boolean => isStandby !== true
     const isReplaced = (old: PendingRevocation): boolean =>

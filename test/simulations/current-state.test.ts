@@ -164,6 +164,17 @@ describe("a revocation", () => {
     expect(revoked).toContainEqual(newest)
   })
 
+  test("names a token that only the device's journal has, before it returns", async () => {
+    const apart = await idleDesk()
+    const revoked = revokedTokens()
+    await laptopLeavesWithLock(apart)
+    const newest = apart.home.world.server.currentOf(1)
+    await apart.on(apart.laptop)
+
+    expect(await apart.run(apart.laptop, "revoke", {})).toBe(true)
+    expect(revoked).toContainEqual(expect.arrayContaining([newest]))
+  })
+
   test("without the storage is sent at once, and the newest token follows later", async () => {
     const apart = await idleDesk()
     const { desk, home, storage } = apart
@@ -178,6 +189,21 @@ describe("a revocation", () => {
     expect(revoked).toEqual([expect.anything(), newest])
   })
 })
+
+test.for(["logout", "revoke"] as const)(
+  "a %s also ends the login that only a slow storage knew",
+  async (command) => {
+    const apart = await idleDesk()
+    const { desk, home, laptop, storage } = apart
+    await home.logIn(laptop)
+    await laptopLeaves(apart)
+    storage.callMs = 3_000
+
+    await apart.run(desk, command, {})
+
+    expect(desk.status()).toMatchObject({ epoch: 3, generation: 0 })
+  },
+)
 
 describe("a takeover", () => {
   test("has a preview that shows the lock that only the storage knew", async () => {
@@ -228,10 +254,11 @@ describe("a takeover", () => {
     expect(home.world.server.counts.refreshes).toBe(0)
   })
 
-  test("and its preview work at once on a device that knows that it is offline", async () => {
+  test.for(["fails", "hangs"])("and its preview work at once if the storage %s", async (how) => {
     const apart = await Apart.paired()
-    const { desk, home } = apart
-    failStorage(apart)
+    const { desk, home, storage } = apart
+    if (how === "fails") failStorage(apart)
+    else storage.callMs = 120_000
     await apart.open(desk)
     const risk = { type: "risky", because: "no_quorum", holder: null }
 

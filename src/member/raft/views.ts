@@ -86,8 +86,8 @@ export class LogViews {
     const { clock, expectsQuorum, proposals, storageWitness } = this.#options
     if (this.#decidesAlone()) return true
     const untilMs = clock.nowMs() + OPTIONAL_MS
-    const isStorageUsable = storageWitness?.state === "ok" || storageWitness?.state === "pending"
-    if (isStorageUsable && (await this.#confirmedByStorage(OPTIONAL_MS))) return true
+    if (storageWitness?.isResponding === true && (await this.#confirmedByStorage(OPTIONAL_MS)))
+      return true
     const leftMs = untilMs - clock.nowMs()
     if (leftMs <= 0 || !expectsQuorum()) return false
     let isApplied = false
@@ -95,10 +95,15 @@ export class LogViews {
       isApplied = true
       proposals.progress()
     }
-    const ignore = (): void => {}
-    proposals.submit(BARRIER, leftMs).then(applied, ignore)
-    await proposals.until(() => isApplied || !expectsQuorum(), leftMs).catch(ignore)
-    return isApplied
+    proposals.submit(BARRIER, leftMs).then(applied, () => {})
+    return this.tryUntil(() => isApplied, leftMs)
+  }
+
+  /** Waits until the condition holds, but only while a quorum is expected. */
+  async tryUntil(holds: () => boolean, withinMs: number): Promise<boolean> {
+    const { expectsQuorum, proposals } = this.#options
+    await proposals.until(() => holds() || !expectsQuorum(), withinMs).catch(() => {})
+    return holds()
   }
 
   /** Nothing is committed without the only voter. */

@@ -1,5 +1,5 @@
 /**
- * Cleans up the refresh worker's journal (`journalCleanup`) and finds token pairs in it that the
+ * Cleans up the refresh worker's journal (`JournalCleanup`) and finds token pairs in it that the
  * log doesn't have (`JournalReader`). The journal holds the server's response to each refresh
  * request.
  *
@@ -42,14 +42,22 @@ export interface JournalCleanupOptions {
 
 const REVOCATION_TIMEOUT_MS = 30_000
 
-/**
- * Returns a function that deletes the responses that the log no longer needs. The function returns
- * true if the journal has a response whose pair may follow the current one.
- */
-export function journalCleanup(options: JournalCleanupOptions): () => boolean {
-  const { worker, stateMachine } = options
-  const revoking = new Set<string>()
-  return () => {
+export class JournalCleanup {
+  readonly #options: JournalCleanupOptions
+  /** The revocations in progress, by the refresh token that the response has replaced. */
+  readonly #revoking = new Map<Lineage, Promise<boolean>>()
+
+  constructor(options: JournalCleanupOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Deletes the responses that the log no longer needs.
+   *
+   * @returns true if the journal has a response whose pair may follow the current one.
+   */
+  forgetHistory(): boolean {
+    const { worker, stateMachine } = this.#options
     const { epoch, pair } = stateMachine.state
     const generation = pair?.generation ?? 0
     let hasAnswer = false
@@ -65,25 +73,45 @@ export function journalCleanup(options: JournalCleanupOptions): () => boolean {
       // After a new login nothing is revoked, because some servers would also revoke the new login
       // of the same account.
       else if (key.epoch < epoch && pair === null && stateMachine.hasRevokedLogin)
-        void revokeUnused(kept, revoking, options)
+        this.#revoke(kept)
       else worker.forgetAnswer(key)
     }
     return hasAnswer
+  }
+
+  /**
+   * Cleans up after a committed logout at once, for a command that may exit next.
+   *
+   * @returns false if the server didn't confirm the revocation of a response's tokens.
+   */
+  async revokeLateResponses(): Promise<boolean> {
+    if (this.#options.stateMachine.state.pair === null) this.forgetHistory()
+    return (await Promise.all(this.#revoking.values())).every(Boolean)
+  }
+
+  #revoke(answer: RecordedAnswer): void {
+    const { parent } = answer.key
+    if (this.#revoking.has(parent)) return
+    const revocation = revokeUnused(answer, this.#options)
+    this.#revoking.set(
+      parent,
+      revocation.finally(() => this.#revoking.delete(parent)),
+    )
   }
 }
 
 /**
  * Revokes the tokens of a late response. The response is kept until the server has confirmed this,
  * and each clean-up tries it again.
+ *
+ * @returns true if the response has no tokens that may still be valid.
  */
 async function revokeUnused(
   { key, exchange }: RecordedAnswer,
-  revoking: Set<string>,
   { worker, endpoint: current, send }: JournalCleanupOptions,
-): Promise<void> {
+): Promise<boolean> {
   const endpoint = current()
-  if (endpoint?.revoke === undefined || revoking.has(key.parent)) return
-  revoking.add(key.parent)
+  if (endpoint?.revoke === undefined) return false
   try {
     const outcome = await endpoint.interpret(exchange)
     const minted = outcome.type === "granted" ? outcome.tokens.refreshToken : null
@@ -92,11 +120,12 @@ async function revokeUnused(
       request === null
         ? null
         : await send(request, { claim: () => true, timeoutMs: REVOCATION_TIMEOUT_MS })
-    if (answer === null || isRevoked(answer)) worker.forgetAnswer(key)
+    if (answer !== null && !isRevoked(answer)) return false
+    worker.forgetAnswer(key)
+    return true
   } catch {
     // The server's metadata can't be read, or the store failed. The next clean-up tries again.
-  } finally {
-    revoking.delete(key.parent)
+    return false
   }
 }
 

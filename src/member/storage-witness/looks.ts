@@ -33,6 +33,10 @@ export class Looks {
     return [...this.#open].some(({ read }) => read === "needed")
   }
 
+  get isReadOverdue(): boolean {
+    return this.#clock.nowMs() >= (this.#readingSinceMs ?? Infinity) + LOOK_MS
+  }
+
   /** See `StorageWitnessLink.confirm`. Only a read that begins after this call counts. */
   confirm(withinMs: number): Promise<boolean> {
     return this.#add({ read: "needed", isConfirmation: true }, this.#clock.nowMs() + withinMs)

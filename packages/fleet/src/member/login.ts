@@ -454,7 +454,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     if (this.#login.pairChanged()) {
       this.#order.isAwaited = false
       this.#readAgain.somethingChanged()
-      this.#login.forgetHistory()
+      this.#login.journalCleanup.forgetHistory()
     }
     if (!this.#isSending && !this.#isAskingForLock) this.#worker.leave()
     this.#login.updateStage()

@@ -141,6 +141,10 @@ describe("an offer of the refresh lock", () => {
   })
   const offer = { type: "offer", epoch: 1, generation: 1 } as const
 
+  test("the demand of a removed member leads to no refresh lock", () => {
+    expect(new Bench("a", { ...LOGGED_IN, removed: ["z"] }).step(asked("z"))).toEqual([])
+  })
+
   test("an offer goes to the member that asked, one every two seconds", () => {
     const bench = new Bench("a", LOGGED_IN)
 
@@ -175,14 +179,12 @@ describe("an offer of the refresh lock", () => {
   test("an offer excludes others for two seconds, or until a refresh lock opens", () => {
     const bench = new Bench("a", LOGGED_IN)
     bench.step(asked("c"))
-    bench.commit({ type: "remove", member: "c", holderIsGone: true })
     expect(bench.step(asked("b"))).toEqual([])
 
     bench.commit(lock("b"))
-    const keys = keySet(2, ["a"])
+    const keys = keySet(2, ["a", "c"])
     bench.commit({ type: "remove", member: "b", holderIsGone: true, keys })
-    // The leader `a` is the only member left, so it proposes the refresh lock itself.
-    expect(typesOf(bench.step(asked("b")))).toEqual(["propose"])
+    expect(bench.step(asked("c"))).toEqual([{ type: "send", to: "c", message: offer }])
   })
 
   test("an offer for another pair, or to a member that may not refresh, is ignored", () => {
