@@ -70,8 +70,8 @@ export type ErrorCode =
   | "INTERNAL" // A bug in quorate. Please report it.
 
 const BRAND: unique symbol = Symbol.for("quorate.error")
-/** Begins the last line of an error's stack. See `error-facts.ts`. */
-export const FACTS_PREFIX = "\n    quorate: "
+/** Begins the last line of an error's stack. See {@link ErrorFacts}. */
+const FACTS_PREFIX = "\n    quorate: "
 
 /** The global `Response`, which this layer is compiled without. */
 // oxlint-disable-next-line no-restricted-globals -- only its type is used
@@ -155,6 +155,35 @@ export const refusedError: MakeError = errorOfKind("refused")
 /** True for a {@link QuorateError}, even one from another copy of this package. */
 export function isQuorateError(error: unknown): error is QuorateError {
   return error instanceof Error && Object.hasOwn(error, BRAND)
+}
+
+/**
+ * What identifies an error of this package after it was copied, for example to a window's process.
+ * JSON keeps an error's own fields. `structuredClone` drops them and keeps its stack, so the last
+ * line of the stack repeats them.
+ */
+export interface ErrorFacts {
+  readonly code: string
+  readonly kind: string
+  readonly statusCause?: string | undefined
+  readonly problem?: string | undefined
+}
+
+/** Returns null for an error that isn't this package's, or a copy of one. */
+export function factsOf(error: unknown): ErrorFacts | null {
+  const { name, stack } = Object(error) as Record<string, unknown>
+  const isOwn = name === "QuorateError" || name === "PendingRefreshError"
+  const fields = Object(isOwn ? error : lastLineOf(stack)) as Record<string, unknown>
+  const [code, kind, statusCause, problem] = ["code", "kind", "statusCause", "problem"].map(
+    (field) => (typeof fields[field] === "string" ? fields[field] : undefined),
+  )
+  return code === undefined || kind === undefined ? null : { code, kind, statusCause, problem }
+}
+
+function lastLineOf(stack: unknown): unknown {
+  if (typeof stack !== "string" || !stack.includes(FACTS_PREFIX)) return null
+  const line = stack.slice(stack.lastIndexOf(FACTS_PREFIX) + FACTS_PREFIX.length)
+  return tryOrNull((): unknown => JSON.parse(line))
 }
 
 /**

@@ -4,8 +4,13 @@
  * developers.
  */
 
-import { type ErrorFacts, factsOf } from "../base/error-facts.ts"
-import { errorCauseChain, errorCodeOrNull, type ErrorCode } from "../base/errors.ts"
+import {
+  errorCauseChain,
+  errorCodeOrNull,
+  type ErrorCode,
+  type ErrorFacts,
+  factsOf,
+} from "../base/errors.ts"
 import {
   causeInSentence,
   describePageStage,

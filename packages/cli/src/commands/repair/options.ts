@@ -132,7 +132,7 @@ Example:
   quorate remove laptop`
 
 const LEAVE_EXAMPLE = `
-Another device in the cluster must be running. A profile that has left can't rejoin; use a new profile instead.
+Another device in the cluster must be running. To rejoin later, ask for a new ticket.
 
 Example:
   quorate leave`
