@@ -10,6 +10,7 @@ import { execFile, execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import {
   chmodSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -252,16 +253,10 @@ test("the quickstart forms a cluster of three, which refreshes after one member 
   const until = (name: string, command: string, json: string): string =>
     `until quorate --profile "$demo/${name}" ${command} --json | grep -F '${json}' >/dev/null
     do sleep 1; done\n`
-  const voting = ["b", "c"].map((name) => until(name, "status", '"irreplaceable":[]')).join("")
-  const waits = [
-    ['kill -9 "$first"', voting],
-    ['quorate --profile "$demo/c" token', until("c", "token --cached-only", '"generation":2')],
-  ] as const
-  for (const [command] of waits) expect(page).toContain(command)
-  const script = waits.reduce(
-    (text, [command, wait]) => text.replace(command, wait + command),
-    page,
-  )
+  const voting = ["b", "w"].map((name) => until(name, "status", '"irreplaceable":[]')).join("")
+  const kill = 'kill -9 "$first"'
+  expect(page).toContain(kill)
+  const script = page.replace(kill, voting + kill)
   const browser = join(home, "browser")
   const person = join(import.meta.dirname, "cli/browser.ts")
   writeFileSync(browser, `#!/bin/sh\nexec '${process.execPath}' '${person}' "$1"\n`, {
@@ -271,15 +266,16 @@ test("the quickstart forms a cluster of three, which refreshes after one member 
 
   // The trap ends the members if a command fails before the page's own clean-up.
   const guarded = `trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n${script}`
-  const { stdout } = await promisify(execFile)("bash", ["-c", guarded], {
+  const { stderr, stdout } = await promisify(execFile)("bash", ["-c", guarded], {
     cwd: ROOT,
     env: { ...env, ...CACHES, BROWSER: browser },
     timeout: 240_000,
   })
 
-  const lines = stdout.trim().split("\n")
-  expect(lines.at(-1)).toMatch(/^[\w-]{20,}$/)
-  expect(lines.filter((line) => line === lines.at(-1))).toHaveLength(2)
+  const [first, second, refreshed] = stdout.trim().split("\n").slice(-3)
+  expect([first, refreshed].join()).toMatch(/^[\w-]{20,},[\w-]{20,}$/)
+  expect([second === first, refreshed === first]).toEqual([true, false])
+  expect(stdout + stderr).not.toContain("standby login")
 })
 
 const TUTORIAL = "docs/getting-started/two-computers.md"
@@ -295,7 +291,7 @@ function transcriptOf(path: string) {
     })
 }
 
-test("the tutorial gives the laptop a new token while the desktop is off", async () => {
+test("the tutorial leads two computers from the first login to uninstalling", async () => {
   const one = await lab({ secondLogin: "single-grant" })
   const [bin, storage] = [join(one.directory, "bin"), join(one.directory, "quorate.git")]
   execFileSync("git", ["init", "--quiet", "--bare", storage])
@@ -320,8 +316,12 @@ test("the tutorial gives the laptop a new token while the desktop is off", async
     const args = withTestPlaces(command, one, 0, "")
       .replace(/git@\S+/, storage)
       .split(" ")
-    if (command === "up") args.push("-")
-    if (args[0] === "up") args.push("--name", device, "--listen", "127.0.0.1:0")
+    if (args[0] === "up" && !existsSync(join(one.directory, device))) {
+      if (command === "up") args.push("-")
+      args.push("--name", device, "--listen", "127.0.0.1:0")
+    }
+    // A reader confirms this at the terminal.
+    if (command === "reset") args.push("--yes")
     // The laptop has the log long before a reader has typed the next command.
     if (device === "laptop" && args[0] === "witness") {
       const status = async () => (await run(device, "status", "--json")).stdout
@@ -337,17 +337,16 @@ test("the tutorial gives the laptop a new token while the desktop is off", async
     if (command === "invite") ticket = stdout
   }
 
-  expect(steps.slice(-2)).toMatchObject([
-    { device: "desk", command: "down" },
-    { device: "laptop", command: "token --force" },
-  ])
+  const commands = steps.map(({ command }) => command)
+  expect(commands).toEqual(expect.arrayContaining(["token --force", "login", "logout", "reset"]))
+  expect(["desk", "laptop"].filter((name) => existsSync(join(one.directory, name)))).toEqual([])
   expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
 })
 
-test("the README's commands are those of the tutorial", () => {
+test("the README's commands are the first ones of the tutorial", () => {
   const [readme = [], tutorial = []] = ["README.md", TUTORIAL].map((path) =>
     transcriptOf(path).map(({ device, command }) => `${device}: ${command}`),
   )
 
-  expect(readme).toEqual(tutorial)
+  expect(readme).toEqual(tutorial.slice(0, Math.max(readme.length, 5)))
 })
