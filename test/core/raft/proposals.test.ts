@@ -186,6 +186,24 @@ describe("a proposal at a follower", () => {
     expect(learner.settled).toEqual([{ id: "x", result: "unknown", index: null }])
   })
 
+  test.for([
+    ["b", 5],
+    ["c", 3],
+  ] as const)(
+    "if %s is busy, a proposal at b's follower waits %i election time-outs",
+    ([id, count]) => {
+      const learner = new Bench({ config: "bc+a" })
+      learner.receive("b", appendOf(1))
+      learner.propose("x")
+      learner.now = 2 * ELECTION_MS
+      learner.step({ type: "peer-busy", id })
+
+      while (learner.settled.length === 0) learner.wake()
+
+      expect(learner.now).toBe(count * ELECTION_MS)
+    },
+  )
+
   test("a follower also forwards its proposal to the next leader, whose rejection is then not final", () => {
     const bench = follower()
     bench.propose("x")

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest"
 
 import { seededRandom, seedOf } from "../../../../src/core/base/random.ts"
+import { STORAGE_WITNESS_KEY } from "../../../../src/core/refresh/state/member-id.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import {
   backoffMs,
@@ -60,6 +61,18 @@ describe("the time until the next attempt", () => {
     )
     expect(retryTimesAfter([100, once], [110, renewed]).heldUntil(renewed, at(110))).toBeNull()
     expect(retryTimesAfter([100, once]).heldUntil(once, at(100 + pause(1)))).toBeNull()
+  })
+
+  test("with a storage witness, the pause is long, unless the refresh is in doubt", () => {
+    const heldUntil = (entry: LogEntry): number | null => {
+      const failed = state(LOGIN, lock(), entry)
+      const storage = { ...failed.members[0]!, id: `${STORAGE_WITNESS_KEY}.1` }
+      const withStorage = { ...failed, members: [...failed.members, storage] }
+      return retryTimesAfter([0, withStorage]).heldUntil(withStorage, at(0))
+    }
+
+    expect(heldUntil(report(2, UNSPENT))).toSatisfy((ms: number) => ms >= 10_000 && ms <= 12_000)
+    expect(heldUntil(report(2, DOUBT)) ?? 0).toBeLessThanOrEqual(1_000)
   })
 
   test("a caller in a hurry ends the pause after a failure, but not what the server asked for", () => {
