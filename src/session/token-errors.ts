@@ -116,7 +116,11 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const { action, detail } = describeStage({ ...waiting, standby: undefined })
   const advice = advise(waiting)
   const leftMs = (status.nextAttemptAt ?? 0) - Date.now()
-  const next = leftMs < 1_000 ? null : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
+  // That time is about the other devices. The storage has pauses of its own.
+  const next =
+    leftMs < 1_000 || advice.storageProblem !== null
+      ? null
+      : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
   // If the login is about to stop, no later attempt brings a token either.
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
   const mayTakeOver = advice.steps.some(({ type }) => type === "take-over-unused")

@@ -23,7 +23,9 @@ const WITHOUT_STORAGE: ClusterStatus = {
 }
 
 test("a timeout names the problem of the storage witness, if that costs the quorum", () => {
-  expect(timedOut(WITHOUT_STORAGE).hint).toMatch(/the storage denies access.*SSH_AUTH_SOCK/)
+  const { hint } = timedOut({ ...WITHOUT_STORAGE, nextAttemptAt: Date.now() + 60_000 })
+  expect(hint).toMatch(/the storage denies access.*SSH_AUTH_SOCK/)
+  expect(hint).not.toContain("next attempt")
   expect(timedOut({ ...WITHOUT_STORAGE, quorum: true, cause: null }).hint).not.toContain("storage")
 })
 
