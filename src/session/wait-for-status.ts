@@ -3,6 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises"
 
 import type { Coordinator } from "../core/ports/coordinator.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import { otherDevices } from "../core/status/devices.ts"
 import { systemClock } from "../io/machine/clock.ts"
 import { keepAliveDuring, raceWithAbort } from "./keep-alive.ts"
@@ -51,11 +52,14 @@ export function isAnotherConnected(status: Pick<ClusterStatus, "members">): bool
 }
 
 /**
- * True if the status has the login and all members that `saved` has, or if this one was removed.
+ * True if the status has the login and all devices that `saved` has, or if this one was removed.
+ * A device that was admitted again has a new ID, so only its key counts.
  */
 export function hasLoadedSavedState(status: ClusterStatus, saved: SavedCluster): boolean {
-  const ids = new Set(status.members.map(({ id }) => id))
-  const hasAll = status.epoch >= saved.epoch && saved.members.every((id) => ids.has(id))
+  const keys = new Set(status.members.map(({ id }) => publicKeyFromMemberId(id)))
+  const isKnown = (id: string): boolean =>
+    isStorageWitness(id) || keys.has(publicKeyFromMemberId(id))
+  const hasAll = status.epoch >= saved.epoch && saved.members.every(isKnown)
   return status.cause === "removed" || hasAll
 }
 

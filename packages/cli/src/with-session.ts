@@ -34,6 +34,8 @@ const CATCH_UP_MS = 1_000
 export const FIND_DEVICES_MS = 5_000
 
 const STORAGE_MS = 10_000
+/** How often the disk is read again while the status lacks a part of it, in ms. */
+const REREAD_MS = 500
 
 function isLoadingStorage({ members, storageWitness }: ClusterStatus): boolean {
   const votes = members.some(({ role, self }) => self && role === "voter")
@@ -152,9 +154,15 @@ export async function waitForFullyLoadedState(
   { profile, signal }: Context,
   patienceMs: number,
 ): Promise<boolean> {
-  const saved = await readSavedState(openProfileDirectory(profile))
   await waitForClusterState(session, signal, patienceMs)
-  return waitUntil(session, signal, patienceMs, (now) => hasLoadedSavedState(now, saved))
+  const endsAtMs = performance.now() + patienceMs
+  do {
+    // The member may learn meanwhile that a device on its disk has left.
+    const saved = await readSavedState(openProfileDirectory(profile))
+    if (await waitUntil(session, signal, REREAD_MS, (now) => hasLoadedSavedState(now, saved)))
+      return true
+  } while (performance.now() < endsAtMs)
+  return false
 }
 
 /** Returns the member's state after {@link waitForFullyLoadedState}. */

@@ -55,8 +55,8 @@ async function completeStatus(
   profile: string,
   signal: AbortSignal,
 ): Promise<ClusterStatus> {
-  const saved = onDisk(openProfileDirectory(profile))
-  const isKnown = (now: ClusterStatus): boolean => isReady(now) && hasLoadedSavedState(now, saved)
+  const isKnown = (now: ClusterStatus): boolean =>
+    isReady(now) && hasLoadedSavedState(now, onDisk(openProfileDirectory(profile)))
   if (await waitUntil(session, signal, OTHERS_MS, isKnown)) return session.status()
   throw retryableError("NO_QUORUM", "it is unknown which machines have this login")
 }

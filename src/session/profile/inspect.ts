@@ -104,12 +104,16 @@ export interface SavedCluster {
 /** @throws the same errors as {@link stateOf}. */
 export function onDisk(directory: Pick<ProfileDirectory, "stateDb">): SavedCluster {
   const log = savedLog(directory)
-  const members = new Set(log.state?.members.map(({ id }) => id))
+  // An admission replaces the member that has the same key.
+  const members = new Map(log.state?.members.map(({ id }) => [publicKeyFromMemberId(id), id]))
   for (const entry of log.entries) {
-    if (entry?.type === "admit") members.add(entry.member.id)
-    if (entry?.type === "remove") members.delete(entry.member)
+    if (entry?.type === "admit")
+      members.set(publicKeyFromMemberId(entry.member.id), entry.member.id)
+    if (entry?.type !== "remove") continue
+    const key = publicKeyFromMemberId(entry.member)
+    if (members.get(key) === entry.member) members.delete(key)
   }
-  return { members: [...members], epoch: newestPair(log)?.epoch ?? 0 }
+  return { members: [...members.values()], epoch: newestPair(log)?.epoch ?? 0 }
 }
 
 /** True if another device has admitted this one to its cluster. */
