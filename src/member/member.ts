@@ -13,15 +13,20 @@ import type { Log } from "../core/ports/log.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
 import type { Transport } from "../core/ports/transport.ts"
 import type { ClusterStatus } from "../core/ports/coordinator.ts"
-import type { Storage } from "../core/ports/storage.ts"
 import type { ClusterLogin } from "./cluster-login.ts"
 import { logClosedConnection } from "./log.ts"
 import type { Membership } from "./membership/membership.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { MessageReceiver } from "./receive.ts"
 import type { StatusReport } from "./status.ts"
+import type { MemberStore } from "./store.ts"
 import type { MemberContext, RunState, StorageWitnessLink } from "./types.ts"
 
+/**
+ * After a failed write, the member stops within this time, in ms, or as soon as its log has to
+ * write. Until then its connections stay open, so that a logout still reaches the peers.
+ */
+const STOP_AFTER_MS = 1_000
 /** After a stop because of a full disk, the profile is opened again after this time, in ms. */
 const REOPEN_AFTER_MS = 5_000
 
@@ -43,7 +48,7 @@ export interface MemberParts {
   readonly log: Log | null | undefined
   readonly storageWitness: StorageWitnessLink | undefined
   /** The member closes these three. */
-  readonly storage: Storage
+  readonly storage: MemberStore
   readonly transport: Transport
   readonly worker: RefreshWorker
 }
@@ -55,6 +60,7 @@ export class Member {
   readonly login: ClusterLogin
   readonly statusReport: StatusReport
   readonly #parts: MemberParts
+  #cancelStop: () => void = () => {}
   #cancelReopen: () => void = () => {}
 
   constructor(parts: MemberParts) {
@@ -64,6 +70,11 @@ export class Member {
     this.membership = parts.membership
     this.login = parts.login
     this.statusReport = parts.statusReport
+    const { plainClock, storage } = parts
+    storage.onFailure((error) => {
+      const atMs = plainClock.nowMs() + STOP_AFTER_MS
+      this.#cancelStop = plainClock.timer(atMs, () => this.stop(error))
+    })
   }
 
   status(): ClusterStatus {
@@ -120,7 +131,6 @@ export class Member {
     })
   }
 
-  /** After any failed write, even one that this member could do without, reads fail too. */
   #receive(handle: () => void): void {
     try {
       handle()
@@ -145,17 +155,20 @@ export class Member {
     await this.#parts.transport.close()
     this.#parts.worker.close()
     this.#parts.storage.close()
+    this.#cancelStop()
   }
 
   /** The store failed or an invariant broke. */
   stop(error: unknown): void {
-    if (isOver(this.#parts.run, this.membership)) return
+    const { hasStopped, isClosed } = this.#parts.run
+    if (hasStopped || isClosed || this.membership.isRemoved) return
     this.#parts.log?.info("the member has stopped", { error })
     const known = isQuorateError(error) ? error : undefined
     this.#parts.run.hasStopped = true
     this.#parts.run.isOutdated = known?.code === "OUTDATED"
     this.#parts.run.isDiskFull = known?.code === "STORE_FULL"
     this.#stopUnits()
+    this.membership.rejoin.stop()
     void this.#parts.transport.close()
     if (this.#parts.run.isDiskFull) this.#reopenLater()
     this.login.loginRunner.end(known)
@@ -187,8 +200,23 @@ export class Member {
    * unknown what is on the disk, so the member stays stopped.
    */
   #reopenLater(): void {
-    const { context, plainClock } = this.#parts
-    this.#cancelReopen = plainClock.timer(plainClock.nowMs() + REOPEN_AFTER_MS, context.reopen)
+    const { plainClock } = this.#parts
+    this.#cancelReopen = plainClock.timer(plainClock.nowMs() + REOPEN_AFTER_MS, () =>
+      this.#reopen(),
+    )
+  }
+
+  /** Waits until the disk has what only this process knows: a logout, a revocation, a response. */
+  #reopen(): void {
+    const { context, run, storage, worker } = this.#parts
+    try {
+      storage.flush()
+      if (worker.holdsResponse?.() !== true) return context.reopen()
+    } catch (error) {
+      run.isDiskFull = isQuorateError(error) && error.code === "STORE_FULL"
+    }
+    if (run.isDiskFull) this.#reopenLater()
+    else this.login.loginRunner.updateStage()
   }
 
   // -- sleep ------------------------------------------------------------------------------------

@@ -21,7 +21,6 @@ function bootedDisk() {
 const FAULTS: readonly (readonly [string, DiskFault, string, number])[] = [
   ["EIO after the bytes arrived", { type: "io-error", written: true }, "STORE_UNUSABLE", 1],
   ["EIO before the bytes arrived", { type: "io-error", written: false }, "STORE_UNUSABLE", 0],
-  ["a full disk", { type: "disk-full" }, "STORE_FULL", 0],
   ["a crash after the write", { type: "crash", written: true }, "SimulatedCrash", 1],
   ["a crash before the write", { type: "crash", written: false }, "SimulatedCrash", 0],
   ["a crash in the middle of the write", { type: "torn", share: 0.9 }, "SimulatedCrash", 0],
@@ -143,9 +142,8 @@ test("a full simulated disk rejects every write until there is room again, and l
   expect(thrownBy(() => disk.openJournal().claim(KEY))).toBe("STORE_FULL")
   disk.fill(false)
 
-  const next = disk.openStorage()
-  expect(next.load()).toEqual(GENESIS)
-  next.commit(VOTE)
+  expect(storage.load()).toEqual(GENESIS)
+  storage.commit(VOTE)
   expect(disk.durable().persisted?.hard).toEqual(VOTE.hard)
 })
 

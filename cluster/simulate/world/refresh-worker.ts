@@ -155,6 +155,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       sentAgoMs: (refreshLock) => inner.sentAgoMs?.(refreshLock) ?? null,
       kept: (isWanted) => stirred(() => inner.kept(isWanted)),
       forgetAnswer: (key) => inner.forgetAnswer(key),
+      holdsResponse: () => !courierSurvives && inner.holdsResponse(),
       close: () => inner.close(),
     }
   }

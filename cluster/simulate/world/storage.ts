@@ -30,7 +30,7 @@ export type DiskFault =
    * member can't know after a failed fsync.
    */
   | { readonly type: "io-error"; readonly written: boolean }
-  /** The operation fails, and nothing is written. */
+  /** The operation fails. Nothing is written, and the handle stays usable. */
   | { readonly type: "disk-full" }
   /** Another process has locked the file. Nothing is written, and the handle stays usable. */
   | { readonly type: "locked" }
@@ -195,7 +195,9 @@ class Disk implements MemoryDisk, DiskPort {
       this.#tails.set(handle.file, frames.slice(0, Math.floor(frames.length * fault.share)))
     }
     const failure = failureOf(fault)
-    if (fault.type !== "locked") handle.failure = failure
+    if (fault.type === "locked") throw failure
+    if (fault.type !== "disk-full") handle.failure = failure
+    if (failure instanceof QuorateError) handle.failed?.(failure)
     throw failure
   }
 
@@ -246,8 +248,10 @@ function storageOn(disk: DiskPort, handle: Handle, isNewest: () => boolean): Sto
   const operate = (operation: DiskOperation): void => {
     disk.check(handle)
     if (!isNewest()) {
-      handle.failure = new QuorateError("STORE_FENCED", "store", "a newer host took the disk over")
-      throw handle.failure
+      const fenced = new QuorateError("STORE_FENCED", "store", "a newer host took the disk over")
+      handle.failure = fenced
+      handle.failed?.(fenced)
+      throw fenced
     }
     disk.operate(handle, operation)
   }
@@ -264,6 +268,7 @@ function storageOn(disk: DiskPort, handle: Handle, isNewest: () => boolean): Sto
       return disk.content.blobs.get(name)?.slice() ?? null
     },
     writeBlob: (name, bytes) => operate({ type: "blob", name, bytes }),
+    onFailure: (listener) => void (handle.failed = listener),
     close: () => {
       handle.failure ??= new QuorateError("CLOSED", "usage", "the storage is closed")
     },

@@ -133,6 +133,12 @@ export interface RefreshWorker {
   kept(isWanted?: (key: AttemptKey) => boolean): readonly RecordedAnswer[]
   /** The tokens of this response are in the log, so the response can be deleted. */
   forgetAnswer(key: AttemptKey): void
+  /**
+   * True if `close` would lose a response, because this process still awaits it or can't record it.
+   *
+   * @throws QuorateError kind `store` if the journal has failed.
+   */
+  holdsResponse?(): boolean
   close(): void
 }
 

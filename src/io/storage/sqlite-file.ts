@@ -67,7 +67,7 @@ export type Statements = Pick<DatabaseSync, "prepare">
 /**
  * An open file. After the first failure, every method throws the same error again. Consider a
  * failed fsync: the system may have dropped the pages that it could not write, and a second fsync
- * would still report success.
+ * would still report success. A busy file or a full disk has lost nothing, so it stays usable.
  */
 export interface StoreFile {
   /**
@@ -91,6 +91,8 @@ export interface StoreFile {
    * @returns false if another process was reading. Then try again after the next write.
    */
   truncateWal(): boolean
+  /** See `Storage.onFailure`. */
+  onFailure(listener: (error: QuorateError) => void): void
   /** Can be called at any time, also after a failure. */
   close(): void
 }
@@ -135,6 +137,7 @@ export function memoryStore({ schema, steps }: StoreFormat): StoreFile {
     note: run,
     read: run,
     truncateWal: () => true,
+    onFailure: () => {},
     close: () => {
       if (db.isOpen) db.close()
     },
@@ -182,13 +185,13 @@ function storeFile(db: DatabaseSync, path: string, format: StoreFormat): StoreFi
   let failure: QuorateError | null = null
   const wal = openSync(`${path}-wal`, "r+")
   const statements = compiledOnce(db)
-  /**
-   * Returns the error for callers, and remembers it for all later calls. An error because the file
-   * is busy isn't remembered.
-   */
+  let failed: (error: QuorateError) => void = () => {}
+  /** Returns the error for callers. */
   const rememberFailure = (error: unknown): unknown => {
     const said = toStoreError(path, error)
-    if (isQuorateError(said) && said.kind === "store" && !isBusy(error)) failure = said
+    if (!isQuorateError(said) || said.kind !== "store" || isBusy(error)) return said
+    if (!isDiskFullError(error)) failure = said
+    failed(said)
     return said
   }
   const guarded = <T>(work: () => T): T => {
@@ -215,6 +218,7 @@ function storeFile(db: DatabaseSync, path: string, format: StoreFormat): StoreFi
     note: (work) => guarded(() => transaction(work)),
     read: (work) => guarded(() => work(statements)),
     truncateWal: () => guarded(empty),
+    onFailure: (listener) => void (failed = listener),
     close: () => {
       if (!db.isOpen) return
       closeSync(wal)

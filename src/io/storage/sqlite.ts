@@ -104,7 +104,7 @@ export function sqliteStorage(path: string): SqliteStorage {
       try {
         erase()
       } catch {
-        // The store has failed. The next call throws the error.
+        // The store has reported its failure.
       }
     }, ERASE_AFTER_MS).unref()
   }
@@ -149,6 +149,7 @@ export function sqliteStorage(path: string): SqliteStorage {
       write((db) => putBlob(db, name, bytes))
       eraseSoon()
     },
+    onFailure: (listener) => file.onFailure(listener),
     close: () => {
       clearTimeout(late)
       file.close()

@@ -4,15 +4,15 @@
  * later: for a week, or until it has another ID or login. Older releases ignore this blob.
  */
 
-import { tryOrNull } from "../../core/base/errors.ts"
-import type { BlobReader, BlobStore } from "../../core/ports/storage.ts"
+import type { BlobReader } from "../../core/ports/storage.ts"
 import type { Epoch, MemberId } from "../../core/refresh/types.ts"
+import type { MemberStore } from "../store.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 
 interface Device {
   readonly self: MemberId
   readonly server: ServerClock
-  readonly storage: BlobStore
+  readonly storage: MemberStore
 }
 
 const BLOB = "moved"
@@ -33,7 +33,6 @@ export function checkMovedMark({ self, server, storage }: Device, epoch: Epoch):
     .toString()
     .split(" ")
   const holds = id === self && Number(marked) === epoch && server.nowMs() < Number(untilMs)
-  // If the disk is full, the next run deletes it.
-  if (!holds) tryOrNull(() => storage.writeBlob(BLOB, new Uint8Array()))
+  if (!holds) storage.writeBlobEventually(BLOB, new Uint8Array())
   return holds
 }

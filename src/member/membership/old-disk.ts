@@ -5,11 +5,9 @@
  * more. `rejoin.ts` asks the other members.
  */
 
-import { tryOrNull } from "../../core/base/errors.ts"
 import { meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { AttemptClaims, RefreshWorker } from "../../core/ports/refresh-worker.ts"
-import type { Storage } from "../../core/ports/storage.ts"
 import {
   type Epoch,
   isOlder,
@@ -21,6 +19,7 @@ import type { Peers } from "../raft/peers.ts"
 import type { RaftRunner } from "../raft/runner.ts"
 import type { LogViews } from "../raft/views.ts"
 import type { StateMachine } from "../state/state-machine.ts"
+import type { MemberStore } from "../store.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import { versionOf } from "./carry-over.ts"
 import { readMark, writeMark } from "./mark.ts"
@@ -34,7 +33,7 @@ export interface StaleDiskGuardOptions {
   readonly self: MemberId
   readonly server: ServerClock
   readonly stateMachine: StateMachine
-  readonly storage: Storage
+  readonly storage: MemberStore
   readonly worker: RefreshWorker
   readonly views: LogViews
 }
@@ -74,8 +73,7 @@ export class StaleDiskGuard {
   noteCopy(): void {
     const { server, storage } = this.#options
     this.#copiedAtMs = server.nowMs()
-    // If the disk is full, this is remembered until the process exits.
-    tryOrNull(() => storage.writeBlob("copied", Buffer.from(String(this.#copiedAtMs))))
+    storage.writeBlobEventually("copied", Buffer.from(String(this.#copiedAtMs)))
   }
 
   get isMarked(): boolean {
@@ -156,7 +154,7 @@ export class StaleDiskGuard {
   lacks(version: TokenVersion): boolean {
     const { stateMachine, views } = this.#options
     if (!isOlder(versionOf(stateMachine.state), version)) return false
-    return tryOrNull(() => isOlder(versionOf(views.written().state), version)) === true
+    return isOlder(versionOf(views.written().state), version)
   }
 
   /**

@@ -7,7 +7,6 @@
 import { QuorateError, deviceRemovedError } from "../../core/base/errors.ts"
 import type { Random } from "../../core/base/random.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
-import type { Storage } from "../../core/ports/storage.ts"
 import { lastIndexOf } from "../../core/raft/durability.ts"
 import { majority } from "../../core/raft/quorum.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
@@ -27,6 +26,7 @@ import type { LogViews } from "../raft/views.ts"
 import { auditLineBytesToSign } from "../state/signed-entries.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { wrapKeysForNewMember } from "../state/token-keys.ts"
+import type { MemberStore } from "../store.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { Admissions } from "./admit.ts"
 import type { Rejoin } from "./rejoin.ts"
@@ -40,7 +40,7 @@ export interface QuorumRecoveryOptions {
   readonly self: MemberId
   readonly server: ServerClock
   readonly stateMachine: StateMachine
-  readonly storage: Storage
+  readonly storage: MemberStore
   readonly admissions: Admissions
   readonly isRemoved: () => boolean
   readonly rejoin: Rejoin
@@ -63,6 +63,8 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   if (isRemoved()) throw deviceRemovedError()
   const { survey, waitsToRejoin } = rejoin
   const answers = await survey.ask()
+  // A member that has stopped reaches no peer, even if they all run.
+  if (options.storage.failure !== null) throw options.storage.failure
   const { lock } = stateMachine.state
   // Without a quorum, the admissions after the last snapshot aren't applied.
   const { members } = views.written().state

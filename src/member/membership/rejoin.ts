@@ -53,6 +53,8 @@ export interface RejoinOptions {
   readonly trust: Trust
   /** Called when this member stops voting until another member has admitted it again. */
   readonly logLost: () => void
+  /** The store failed. The member has to stop. */
+  readonly failed: (error: unknown) => void
 }
 
 type Standing = Extract<WireMessage, { type: "standing" }>
@@ -111,11 +113,6 @@ export class Rejoin {
   #askedMember: MemberId | null = null
   /** The newest recovery of the cluster for which this member has asked to be admitted. */
   #askedIncarnation = 0
-  /**
-   * The disk failed to store the mark "log lost" or the admission. This member must not ask again
-   * until the profile is reopened.
-   */
-  #cannotAsk = false
   #remindAtMs = -Infinity
   #cancelAsking: () => void = () => {}
 
@@ -194,9 +191,8 @@ export class Rejoin {
       else writeMark(storage, { type: "none" })
       this.#isLooking = false
       clock.timer(clock.nowMs(), reopen)
-    } catch {
-      // The disk is full. Look again, because nothing may be sent before this is persisted.
-      this.looksForOthers()
+    } catch (error) {
+      this.#options.failed(error)
     }
   }
 
@@ -214,7 +210,7 @@ export class Rejoin {
     const decided = this.#newestDecidedAloneBy(id)
     transport.send(id, { type: "standing", incarnation, decided, ...peers.acknowledged(id) })
     if (this.#isLooking) transport.send(id, { type: "survey" })
-    if (!this.#hasStopped || this.#cannotAsk) return
+    if (!this.#hasStopped) return
     transport.send(id, { type: "lost" })
     if (this.#askedMember === null) this.#askForAdmission()
   }
@@ -275,7 +271,7 @@ export class Rejoin {
    * The later of two recoveries counts, and only a member that took part in it can admit this one.
    */
   #checkAcknowledged(from: MemberId, message: Standing): void {
-    if (!this.#hasLostEntries(message) || this.#cannotAsk) return
+    if (!this.#hasLostEntries(message)) return
     // Ask once for each recovery. If two members of one recovery admitted this member, the second
     // admission would invalidate the id of the first.
     const isNews = message.incarnation > Math.max(this.incarnation, this.#askedIncarnation)
@@ -348,8 +344,8 @@ export class Rejoin {
     try {
       writeMark(this.#options.storage, { type: "log-lost" })
       return true
-    } catch {
-      this.#cannotAsk = true
+    } catch (error) {
+      this.#options.failed(error)
       return false
     }
   }
@@ -385,7 +381,7 @@ export class Rejoin {
    */
   #repeatLost(from: MemberId): void {
     const { clock, transport } = this.#options
-    if (!this.#hasStopped || this.#cannotAsk || clock.nowMs() < this.#remindAtMs) return
+    if (!this.#hasStopped || clock.nowMs() < this.#remindAtMs) return
     this.#remindAtMs = clock.nowMs() + REMIND_MS
     transport.send(from, { type: "lost" })
   }
@@ -429,12 +425,9 @@ export class Rejoin {
       if (incarnation > this.incarnation) carryOver.keepForNewCluster()
       this.replaceLog(founderRaftState(founders), bytes)
     } catch (error) {
-      // If the admission cannot be read or the disk is full, this member asks again. A store that
-      // failed in another way accepts nothing until it is reopened, and may have stored this
-      // admission all the same. Another admission would then invalidate the id that this one gave.
-      if (!isQuorateError(error) || error.kind !== "store" || error.code === "STORE_FULL") return
-      this.#cannotAsk = true
-      this.#cancelAsking()
+      // If the admission cannot be read, this member asks again. A store that has failed may have
+      // stored it all the same, and another admission would then invalidate the id that it gave.
+      if (isQuorateError(error) && error.kind === "store") this.#options.failed(error)
     }
   }
 

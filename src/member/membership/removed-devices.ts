@@ -9,7 +9,6 @@
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import type { Storage } from "../../core/ports/storage.ts"
 import type { PeerAddress, Transport } from "../../core/ports/transport.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import {
@@ -21,6 +20,7 @@ import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import { readAuditLine } from "../../io/wire/signed.ts"
 import type { AddressBook } from "../raft/address-book.ts"
 import type { StateMachine } from "../state/state-machine.ts"
+import type { MemberStore } from "../store.ts"
 
 export interface RemovedDevicesOptions {
   readonly addressBook: AddressBook
@@ -28,7 +28,7 @@ export interface RemovedDevicesOptions {
   readonly isShortLived: boolean | undefined
   readonly self: MemberId
   readonly stateMachine: StateMachine
-  readonly storage: Storage
+  readonly storage: MemberStore
   readonly transport: Transport
 }
 
@@ -134,8 +134,7 @@ export class RemovedDevices {
   #write(devices: readonly RemovedDevice[]): void {
     this.#devices = devices.filter((one) => !this.#isTooOld(one)).slice(-MEMBERS_MAX)
     const bytes = Buffer.from(JSON.stringify(this.#devices), "utf8")
-    // If the disk is full, this is remembered until the process exits.
-    tryOrNull(() => this.#options.storage.writeBlob("removed-devices", bytes))
+    this.#options.storage.writeBlobEventually("removed-devices", bytes)
   }
 }
 

@@ -153,6 +153,15 @@ export class InlineRefreshWorker implements RefreshWorker {
     this.#options.journal.settle(key)
   }
 
+  holdsResponse(): boolean {
+    if (this.#isSending) return true
+    this.#record()
+    const [waiting] = this.#unrecorded
+    // Waiting helps only if the journal is locked or its disk is full. A failed one throws here.
+    if (waiting !== undefined) this.#options.journal.read(waiting.key)
+    return waiting !== undefined
+  }
+
   close(): void {
     this.#record()
     this.#ahead?.close()
@@ -165,14 +174,7 @@ export class InlineRefreshWorker implements RefreshWorker {
    * pair could be in the journal without its parent, and no later run would find it.
    */
   #acquire(): boolean {
-    const { journal, lock } = this.#options
-    if (this.#isSending) return false
-    this.#record()
-    const [waiting] = this.#unrecorded
-    if (waiting === undefined) return lock.tryAcquire()
-    // Waiting helps only if another process has locked the journal. A failed one throws here.
-    journal.read(waiting.key)
-    return false
+    return !this.holdsResponse() && this.#options.lock.tryAcquire()
   }
 
   async #sendLocked(

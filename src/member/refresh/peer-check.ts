@@ -8,9 +8,7 @@
  * isn't outstanding.
  */
 
-import { tryOrNull } from "../../core/base/errors.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import type { Storage } from "../../core/ports/storage.ts"
 import type { WireMessage, Transport } from "../../core/ports/transport.ts"
 import type { SendState } from "../../core/refresh/planner/may-send.ts"
 import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
@@ -19,6 +17,7 @@ import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refr
 import type { Peers } from "../raft/peers.ts"
 import type { RaftRunner } from "../raft/runner.ts"
 import type { StateMachine } from "../state/state-machine.ts"
+import type { MemberStore } from "../store.ts"
 
 export interface PeerCheckOptions {
   readonly clock: Clock
@@ -26,7 +25,7 @@ export interface PeerCheckOptions {
   readonly runner: RaftRunner
   readonly self: MemberId
   readonly stateMachine: StateMachine
-  readonly storage: Storage
+  readonly storage: MemberStore
   readonly transport: Transport
   /** See `OfflineSender.isSending`. */
   readonly isSending: (pair: TokenVersion) => boolean
@@ -251,8 +250,7 @@ export class PeerCheck {
     this.#waitMs = boundedWaitMs(Math.max(waitMs, this.#waitMs / 2))
     if (Math.abs(this.#waitMs - this.#savedWaitMs) < CHANGE_MS_MIN) return
     this.#savedWaitMs = this.#waitMs
-    // If the disk is full, the next run waits as long as this one did at first.
-    tryOrNull(() => this.#options.storage.writeBlob("peer-wait", Buffer.from(String(this.#waitMs))))
+    this.#options.storage.writeBlobEventually("peer-wait", Buffer.from(String(this.#waitMs)))
   }
 
   #hasNewerThan({ epoch, generation }: TokenVersion): boolean {

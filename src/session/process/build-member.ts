@@ -125,7 +125,7 @@ function network(
       })
     },
     announce(addresses) {
-      // This may run in a timer. A store that has failed stops the member at its next write.
+      // This may run in a timer. A failed write stops the member.
       tryOrNull(() => rememberPort(storage, listen, addresses()))
       return near.announce(addresses)
     },

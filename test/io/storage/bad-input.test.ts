@@ -278,7 +278,7 @@ describe("a store on a full disk", () => {
     steps: [],
   }
 
-  test("a full disk fails the write and all later ones, and keeps what was acknowledged", () => {
+  test("a full disk fails each write until there is room, and keeps what was acknowledged", () => {
     const path = join(testDirectory(), "state.db")
     const file = openStoreFile(path, format)
     const insert = (n: number): void =>
@@ -286,6 +286,8 @@ describe("a store on a full disk", () => {
         db.prepare("INSERT INTO t VALUES (?, ?)").run(n, new Uint8Array(3000))
       })
     file.read((db) => db.prepare("PRAGMA max_page_count = 20").all())
+    const reported: unknown[] = []
+    file.onFailure((failure) => reported.push(failure))
 
     let acknowledged = 0
     const error = storeFailure(path, () => {
@@ -297,8 +299,10 @@ describe("a store on a full disk", () => {
 
     expect(error.code).toBe("STORE_FULL")
     expect(error.message).toContain("the disk is full")
-    expect(storeFailure(path, () => insert(99))).toBe(error)
-    expect(storeFailure(path, () => file.read(() => 1))).toBe(error)
+    expect(reported).toEqual([error])
+    expect(storeFailure(path, () => insert(99)).code).toBe("STORE_FULL")
+    file.read((db) => db.prepare("PRAGMA max_page_count = 40").all())
+    insert((acknowledged += 1))
     file.close()
     const again = openStoreFile(path, format)
     const kept = again.read((db) => db.prepare("SELECT n FROM t").all().length)

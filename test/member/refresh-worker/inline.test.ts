@@ -166,11 +166,11 @@ test("a refresh worker sends although the wall clock was set while it connected"
 test("a pair is returned although the refresh worker's record of it could not be written", async () => {
   const disk = memoryDisk()
   const one = worker(answers, disk)
-  disk.plan(2, { type: "disk-full" })
+  disk.plan(2, { type: "io-error", written: false })
 
   expect(await one.send(KEY, REQUEST)).toEqual({ type: "answered", exchange: ANSWER })
   // Every request begins with this question, so none follows.
-  expect(() => one.sends(KEY)).toThrow("full")
+  expect(() => one.sends(KEY)).toThrow("input/output error")
 })
 
 test("the refresh worker is busy until a locked journal has taken its response", async () => {
