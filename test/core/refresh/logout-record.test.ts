@@ -7,6 +7,8 @@ import {
   withCurrentRanges,
   withLogout,
 } from "../../../src/core/refresh/logout-record.ts"
+import { recoveryCount } from "../../../src/core/refresh/state/member-id.ts"
+import { nextRecovery } from "../../../src/core/refresh/state/recover.ts"
 import type { TokenPair } from "../../../src/core/refresh/types.ts"
 
 const login = (epoch: number) => ({ epoch, pair: { epoch } as TokenPair })
@@ -60,4 +62,33 @@ test("a range covers an inherited login, but none that was made between two reco
 
   expect(loginVerdict(waiting, recovered(3, 3))).toBe("end")
   expect(loginVerdict(moved, recovered(2, 2, 2))).toBe("serve")
+})
+
+test("a range stays as it is in its own log, and without a recovery", () => {
+  const own = withLogout(NO_LOGOUT, recovered(2, 1), { epoch: 2, revokes: false })
+
+  expect(withCurrentRanges(own, recovered(4, 1))).toEqual(own)
+  expect(withCurrentRanges(record(3, 3), login(5))).toEqual(record(3, 3))
+  expect(withLogout(own, recovered(2, 1), { epoch: 1, revokes: true })).toBe(own)
+  expect(withLogout(own, recovered(2, 1), { epoch: 2, revokes: true }).revokes).toBe(true)
+})
+
+test.each([
+  [[], 0],
+  [["key.0", "key.17", "fleet"], 0],
+  [[`key.${nextRecovery(0, () => 0.5)}`], 1],
+  [
+    [
+      "key.3",
+      `key.${
+        nextRecovery(
+          nextRecovery(0, () => 0.9),
+          () => 0,
+        ) + 5
+      }`,
+    ],
+    2,
+  ],
+])("the IDs %j show %i recoveries", (ids, count) => {
+  expect(recoveryCount(ids.map((id) => ({ id })))).toBe(count)
 })
