@@ -66,6 +66,24 @@ test("an application on a full disk returns the old token, and refreshes by itse
   await expectNoPrimary(profile)
 })
 
+test("a logout on a full disk fails, but is saved when there is room again", async () => {
+  const { disk, profile } = await onDisk()
+  const host = program()
+  await host.open(profile)
+  await host.token()
+  disk.fill()
+
+  await expect(host.logout()).rejects.toMatchObject({ code: "STORE_FULL" })
+  disk.empty()
+
+  await vi.waitFor(async () => expect((await host.status()).cause).toBe("logged_out"))
+  await host.kill()
+  expect(await readCachedToken(profile)).toBeNull()
+  const next = program()
+  await next.open(profile)
+  await expect(next.token()).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+})
+
 test("a host can be suspended, resumed and closed after its disk was full", async () => {
   const { disk, profile } = await onDisk()
   const host = program(AS_JOB)

@@ -92,6 +92,10 @@ export class Program {
     return this.#order({ type: "generations" })
   }
 
+  logout(): Promise<null> {
+    return this.#order({ type: "logout" })
+  }
+
   close(): Promise<null> {
     return this.#order({ type: "close" })
   }
