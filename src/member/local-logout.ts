@@ -71,7 +71,9 @@ export class LocalLogout implements LogoutView {
 
   /** That epoch if its logout also revokes the login, and otherwise null. */
   get revokedEpoch(): Epoch | null {
-    return this.#record.revokes ? this.endedEpoch : null
+    const { ends, revokes } = this.#record
+    // A recovered log may have an earlier login, which the user hasn't revoked.
+    return revokes && this.endedEpoch === ends.upTo ? ends.upTo : null
   }
 
   /**
