@@ -55,6 +55,8 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "io-oauth-revoke": "src/io/oauth/revoke.ts",
   "machine-keychain": "src/io/machine/keys/keychain.ts",
   "member-coordinator": "src/member/coordinator.ts",
+  "network-node": "src/io/network/node.ts",
+  "network-noise-crypto": "src/io/network/noise-crypto.ts",
   "network-transport": "src/io/network/transport.ts",
   "p2p-transport": "src/io/network/compat/released-transport.ts",
   "serenity-kit-opaque": "node_modules/@serenity-kit/opaque/esm/index.js",

@@ -50,6 +50,7 @@ import { StandbyFiles } from "../standby/files.ts"
 import { type StandbyHooks, standbyHooks } from "../standby/member-hooks.ts"
 import { createLoginNotesStore } from "../standby/login-notes.ts"
 import { LazyTransport } from "./lazy-network.ts"
+import { loadNetworkCode } from "./load-in-steps.ts"
 import { checkStoreForRestore } from "./restored-store.ts"
 import type * as WitnessStoragePart from "./witness-storage.ts"
 
@@ -98,7 +99,7 @@ function network(
   const transport = new LazyTransport({
     mayHaveForgottenPeers: () => readMark(storage).type === "restored" || hasMovedMark(storage),
     open: async (peers, addressesChanged) => {
-      const { p2pTransport } = await awaitLazyImport(import("../../io/network/transport.ts"))
+      const { p2pTransport } = await loadNetworkCode()
       return p2pTransport({
         identity,
         publicKeyOf,

@@ -57,6 +57,7 @@ import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../device-types.ts"
 import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
+import { loadNetworkCode, loadPrimaryCode, yieldToEventLoop } from "./load-in-steps.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
 import { PrimaryElection } from "./primary-election.ts"
 import { restorePolicyForOldReleases } from "../compat/old-releases.ts"
@@ -158,6 +159,7 @@ async function open(
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
       ...(wanted !== null && { canRecoverFrom: offerSecret(shared, wanted) }),
       invite: async (given) => {
+        await loadNetworkCode()
         const { openInvitation } = await awaitLazyImport(import("../invite/invite.ts"))
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
         const parts = { directory, key: await keyOf(false), admit, memberPort: election.memberPort }
@@ -297,13 +299,14 @@ async function loadPrimary(
   directory: ProfileDirectory,
   keyOf: (create: boolean) => Promise<AtRestCipher>,
 ): Promise<typeof hostProfile> {
-  const loading = awaitLazyImport(import("./primary.ts"))
   if (refreshes === true) startRefreshWorkerAhead()
   else if (refreshes === null && hasRecord(directory)) {
     const token = keptToken(directory, await keyOf(false))
     if (token !== null && token.endsAtUptimeMs <= systemClock.uptimeMs()) startRefreshWorkerAhead()
   }
-  return (await loading).hostProfile
+  const loaded = await loadPrimaryCode()
+  await yieldToEventLoop()
+  return loaded.hostProfile
 }
 
 /**

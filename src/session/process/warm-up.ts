@@ -11,6 +11,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import type { TokenResponse } from "../../core/oauth/types.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
 import type { Session } from "../types.ts"
+import { loadPrimaryCode } from "./load-in-steps.ts"
 import { openSession } from "./open-profile.ts"
 import { WARM_UP_PREFIX } from "./restored-store.ts"
 
@@ -43,19 +44,13 @@ let prepared: Promise<void> | null = null
 
 /** Loads what a primary process needs and runs it once. Further calls do nothing. */
 export function prepare(): Promise<void> {
-  return (prepared ??= loadPrimaryCode().then(() => (existsSync(STAGE) ? warmUp() : undefined)))
+  return (prepared ??= loadAndWarmUp())
 }
 
-/**
- * Loads the code in pieces. Loading it all at once would block the application three times as long.
- */
-async function loadPrimaryCode(): Promise<void> {
-  await import("../../io/wire/options/session.ts")
+async function loadAndWarmUp(): Promise<void> {
+  await loadPrimaryCode(() => pause(PAUSE_FOR_APPLICATION_MS))
   await pause(PAUSE_FOR_APPLICATION_MS)
-  await import("../../member/coordinator.ts")
-  await pause(PAUSE_FOR_APPLICATION_MS)
-  await import("./primary.ts")
-  await pause(PAUSE_FOR_APPLICATION_MS)
+  if (existsSync(STAGE)) await warmUp()
 }
 
 const openUnlogged = (options: SessionOptions): Promise<Session> =>
