@@ -17,6 +17,12 @@ const KICK_MS = 1_000
 const CONFIRM_MS = 10_000
 
 export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
+  /**
+   * True if `start` shouldn't wait for the network when there is a stored token to serve. If the
+   * network then fails to start, the member stops and calls `reopen`.
+   * @defaultValue false
+   */
+  readonly servesBeforeNetwork?: boolean | undefined
   /** `attach` is called once, before the member starts. */
   readonly storageWitness?: (StorageWitnessLink & { attach(member: Member): void }) | undefined
 }
@@ -26,7 +32,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   const member = assembleMember(options)
   const { storageWitness } = options
   storageWitness?.attach(member)
-  const { context, membership, replicatedLog } = member
+  const { context, membership, networkStart, replicatedLog } = member
   const { clock } = context
   const { snapshots, views } = replicatedLog.parts
   const { gracefulLeave } = membership
@@ -59,23 +65,30 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     await gracefulLeave.prepareFor("exit", isRefreshingAtStorage)
     await member.close()
   }
+  /** A call that may start a refresh takes effect when the network runs. */
+  const withNetwork = (call: () => void): void => {
+    if (!networkStart.isPending) return call()
+    networkStart.after(async () => call()).catch((error: unknown) => member.stop(error))
+  }
   return {
-    start: () => member.start(),
+    start: () => member.start({ servesBeforeNetwork: options.servesBeforeNetwork === true }),
     token: () => loginRunner.token(),
-    demand,
-    used: (target) => {
-      loginRunner.used(target)
-      snapshots.tokenUsed()
-    },
-    hurry: () => loginRunner.decide({ type: "hurry" }),
+    demand: (wanted) => withNetwork(() => demand(wanted)),
+    used: (target) =>
+      withNetwork(() => {
+        loginRunner.used(target)
+        snapshots.tokenUsed()
+      }),
+    hurry: () => withNetwork(() => loginRunner.decide({ type: "hurry" })),
     provider: () => loginRunner.commands.provider(),
-    run: (command, argument) => {
-      storageWitness?.wanted()
-      return commands[command](argument)
-    },
-    catchUp: async () => storageWitness?.look(),
+    run: (command, argument) =>
+      networkStart.after(() => {
+        storageWitness?.wanted()
+        return commands[command](argument)
+      }),
+    catchUp: () => networkStart.after(async () => storageWitness?.look()),
     confirmState: async () => {
-      await views.confirmed(CONFIRM_MS)
+      await networkStart.after(() => views.confirmed(CONFIRM_MS))
       return true
     },
     status: () => member.status(),
@@ -86,7 +99,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
       await gracefulLeave.prepareFor("sleep", isRefreshingAtStorage)
     },
     resume: () => member.woke(),
-    close: () => (closing ??= close()),
+    close: () => (closing ??= networkStart.after(close)),
   }
 }
 

@@ -16,6 +16,7 @@ import type { ClusterStatus } from "../core/ports/coordinator.ts"
 import type { ClusterLogin } from "./cluster-login.ts"
 import { logClosedConnection } from "./log.ts"
 import type { Membership } from "./membership/membership.ts"
+import type { NetworkStart } from "./network-start.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { MessageReceiver } from "./receive.ts"
 import type { StatusReport } from "./status.ts"
@@ -40,6 +41,7 @@ export interface MemberParts {
   /** Gives each message of a peer to the unit that it is for. */
   readonly receiver: MessageReceiver
   readonly statusReport: StatusReport
+  readonly networkStart: NetworkStart
   /** The other parts read this object, and only the member changes it. */
   readonly run: { -readonly [Name in keyof RunState]: RunState[Name] }
   readonly context: MemberContext
@@ -59,6 +61,7 @@ export class Member {
   readonly membership: Membership
   readonly login: ClusterLogin
   readonly statusReport: StatusReport
+  readonly networkStart: NetworkStart
   readonly #parts: MemberParts
   #cancelStop: () => void = () => {}
   #cancelReopen: () => void = () => {}
@@ -70,6 +73,7 @@ export class Member {
     this.membership = parts.membership
     this.login = parts.login
     this.statusReport = parts.statusReport
+    this.networkStart = parts.networkStart
     const { plainClock, storage } = parts
     storage.onFailure((error) => {
       const atMs = plainClock.nowMs() + STOP_AFTER_MS
@@ -83,15 +87,38 @@ export class Member {
 
   // -- start and stop ---------------------------------------------------------------------------
 
-  async start(): Promise<void> {
+  /** @param options see `ClusterCoordinatorOptions`. */
+  async start({ servesBeforeNetwork = false } = {}): Promise<void> {
     const { isRemoved, oldDisk, rejoin } = this.membership
     if (isRemoved) return void this.login.finalResults.start(() => this.#listen())
-    await this.#listen()
+    if (servesBeforeNetwork && this.#canServeWithoutNetwork()) {
+      const failed = (error: unknown): void => {
+        this.stop(error)
+        this.context.reopen()
+      }
+      this.networkStart.runsInBackground(this.#listen().catch(failed))
+    } else {
+      await this.#listen()
+      this.networkStart.ended()
+    }
     if (rejoin.looksForOthers()) return
     if (oldDisk.hasLostLog) return rejoin.startRejoin()
     this.replicatedLog.parts.runner.input({ type: "wake" })
     this.membership.removedDevices.start()
     await this.login.start()
+  }
+
+  /**
+   * True if callers gain by not waiting for the network, and the start itself asks no peer: neither
+   * about a disk that may be old, nor before a revocation.
+   */
+  #canServeWithoutNetwork(): boolean {
+    const { loginRunner, pendingRevocations } = this.login
+    return (
+      this.membership.isActive &&
+      loginRunner.token() !== null &&
+      pendingRevocations.sinceMs === null
+    )
   }
 
   /**

@@ -14,6 +14,7 @@ import type { SendState } from "../../core/refresh/planner/may-send.ts"
 import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refresh/types.ts"
+import type { NetworkStart } from "../network-start.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { RaftRunner } from "../raft/runner.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -21,6 +22,7 @@ import type { MemberStore } from "../store.ts"
 
 export interface PeerCheckOptions {
   readonly clock: Clock
+  readonly networkStart: NetworkStart
   readonly peers: Peers
   readonly runner: RaftRunner
   readonly self: MemberId
@@ -99,13 +101,20 @@ export class PeerCheck {
   /**
    * Resolves when all peers have responded and any newer pair is in the log, or after the timeout.
    * Until its first refresh after a start or a sleep, a sole voter also waits for peers to connect.
+   * So does any member whose network has only just started. The timeout begins after that start.
    */
   ask(pair: TokenVersion, limitMs: number): Promise<PeerCheckReceipt> {
-    const { clock, peers, runner, transport } = this.#options
+    return this.#options.networkStart.after(() => this.#ask(pair, limitMs))
+  }
+
+  #ask(pair: TokenVersion, limitMs: number): Promise<PeerCheckReceipt> {
+    const { clock, networkStart, peers, runner, transport } = this.#options
     const inquiry = { sleeps: this.#sleeps }
     const limitAtMs = clock.nowMs() + Math.min(limitMs, 2 * WAIT_MS_MAX)
     this.#firstPair ??= pair
-    const awaitsAbsent = runner.decidesAlone && isSameVersion(this.#firstPair, pair)
+    const awaitsAbsent =
+      networkStart.ageMs < this.#waitMs ||
+      (runner.decidesAlone && isSameVersion(this.#firstPair, pair))
     const asked = this.#fullPeers().filter((id) => awaitsAbsent || peers.isConnected(id))
     return new Promise((resolve) => {
       let cancel = (): void => {}

@@ -63,6 +63,8 @@ export interface BuildMemberOptions {
   readonly reopen: () => void
   /** True if this process exits as soon as its command has a result. */
   readonly isShortLived: boolean
+  /** See `ClusterCoordinatorOptions`. */
+  readonly servesBeforeNetwork?: boolean | undefined
   readonly makeTicket?: MakeTicket | undefined
   readonly memberPort?: MemberPort | undefined
   readonly log: Log | null
@@ -247,6 +249,7 @@ export function buildMember(
     // A command exits long before the machine sleeps, so it can always hand over.
     handsOver: options.isShortLived || leavesTimeBeforeSleep(),
     makeTicket: options.makeTicket,
+    servesBeforeNetwork: options.servesBeforeNetwork,
     handOut: (login) => handOut(profile, login),
     programs: sharedPrograms(directory.gatewayClients, publicKeyFromMemberId(self)),
     log: options.log,

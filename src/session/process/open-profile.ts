@@ -184,6 +184,9 @@ interface Joining extends Omit<PrimaryOptions, "reopen"> {
 
 function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): PrimaryElection {
   const { directory, isShortLived, keyOf, log } = becomingPrimary
+  // A command waits for the network anyway when it closes. Only the first member runs ahead of its
+  // network, so that a failure to load it is reported by the next attempt.
+  let mayRunAhead = !isShortLived
   return new PrimaryElection({
     directory,
     clock: systemClock,
@@ -194,7 +197,9 @@ function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): Pr
     host: async (lock, reopen) => {
       try {
         const primary = await loadPrimary(refreshes, directory, keyOf)
-        return await primary({ ...becomingPrimary, reopen }, lock)
+        const servesBeforeNetwork = mayRunAhead
+        mayRunAhead = false
+        return await primary({ ...becomingPrimary, reopen, servesBeforeNetwork }, lock)
       } catch (error) {
         lock.close()
         throw error

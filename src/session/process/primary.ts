@@ -23,6 +23,7 @@ import { PrimaryTickets } from "../invite/primary-tickets.ts"
 import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.ts"
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
 import { buildMember, loadWitnessStorage } from "./build-member.ts"
+import { yieldToEventLoop } from "./load-in-steps.ts"
 import type { PrimaryMember } from "./primary-election.ts"
 import { QUIT_MS, waitUntilSafeToExit } from "./last-answer.ts"
 import { lacksCommitter, waitUntilRefreshEnds } from "./refresh-end.ts"
@@ -46,6 +47,8 @@ export interface PrimaryOptions {
    * True if this process exits soon, so that other processes must not hand it a ticket or the vote.
    */
   readonly isShortLived: boolean
+  /** See `ClusterCoordinatorOptions`. */
+  readonly servesBeforeNetwork?: boolean | undefined
   readonly log: Log | null
 }
 
@@ -56,7 +59,7 @@ export interface PrimaryOptions {
  * @throws QuorateError like `openSession`.
  */
 export async function hostProfile(
-  { directory, isShortLived, keyOf, log, options, reopen }: PrimaryOptions,
+  { directory, isShortLived, keyOf, log, options, reopen, servesBeforeNetwork }: PrimaryOptions,
   lock: HeldLock,
 ): Promise<PrimaryMember> {
   try {
@@ -68,6 +71,7 @@ export async function hostProfile(
       await learnTimeAfterBoot({ directory, atRest: sealed, storage, log })
       const witnessUrl = settings.cluster.witnessStorage ?? storage.readBlob("witness-url")
       const witness = witnessUrl === null ? undefined : await loadWitnessStorage()
+      await yieldToEventLoop()
       const memberPort = new MemberPort()
       const left = isShortLived ? null : new PrimaryTickets(directory, sealed, memberPort)
       const older = new OldReleases(storage)
@@ -77,6 +81,7 @@ export async function hostProfile(
         isShortLived,
         log,
         reopen,
+        servesBeforeNetwork,
         memberPort,
         witness,
         makeTicket: left === null ? undefined : (...about) => left.make(...about),
