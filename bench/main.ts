@@ -4,14 +4,16 @@
  * docs/reference/benchmarks.md.
  *
  * Usage: node bench/main.ts [--rounds N] [--warm-ups 10] [--gap 120] [--minutes 1]
- * [--processes 2|8|32] [--write] [ROW]...
+ * [--processes 2|8|32] [--beside TARBALL] [--write] [ROW]...
  *
  * The rows are the names in `ROWS` below. Without `--rounds`, most are measured a hundred times,
  * and those whose rounds take seconds thirty times. `--processes` limits the row `stampede` to one
- * number of processes. `--write` puts the results into docs/reference/benchmarks.md.
+ * number of processes. `--beside` adds another packed release to the rows `open`, `start` and
+ * `rss`. `--write` puts the results into docs/reference/benchmarks.md.
  */
 
 import { availableParallelism, cpus } from "node:os"
+import { basename } from "node:path"
 import { parseArgs } from "node:util"
 
 import { coldRefreshes } from "./cold.ts"
@@ -21,6 +23,8 @@ import { kills } from "./killed.ts"
 import { leaders } from "./leader.ts"
 import { mcp } from "./mcp.ts"
 import { refreshesOnce } from "./once.ts"
+import { openings } from "./open.ts"
+import { unpacked } from "./package.ts"
 import { measureRefresh } from "./refresh.ts"
 import { report } from "./report.ts"
 import { rss } from "./rss.ts"
@@ -40,11 +44,13 @@ const { positionals, tokens, values } = parseArgs({
     gap: { type: "string", default: "120" },
     minutes: { type: "string", default: "1" },
     processes: { type: "string" },
+    beside: { type: "string" },
     write: { type: "boolean", default: false },
   },
 })
 const rounds = Number(values.rounds ?? 100)
 const fewer = Number(values.rounds ?? 30)
+const beside = values.beside === undefined ? null : unpacked(values.beside)
 
 async function refreshOfThree(): Promise<readonly Line[]> {
   const options = { rounds, warmUps: Number(values["warm-ups"]), gapMs: Number(values.gap) }
@@ -72,15 +78,16 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   storage: () => storageWitness(Number(values.rounds ?? 10)),
   once: () => refreshesOnce(fewer),
   web: () => webServers(100 * rounds),
-  start: () => starts(fewer),
-  rss,
+  open: () => openings(Number(values.rounds ?? 10), beside),
+  start: () => starts(fewer, beside),
+  rss: () => rss(beside),
   gateway: () => gateways(fewer),
   leader: () => leaders(fewer),
   idle: () => idle(Number(values.minutes)),
   mcp,
 }
-/** These take minutes whatever `--rounds` says, so they run only when they are named. */
-const LONG = ["leader", "idle", "mcp"]
+/** These take minutes or need the npm registry, so they run only when they are named. */
+const LONG = ["open", "leader", "idle", "mcp"]
 
 async function run(): Promise<number> {
   const names =
@@ -93,7 +100,9 @@ async function run(): Promise<number> {
   const machine = `Node ${process.versions.node} on ${process.platform}, ${availableParallelism()} cores of ${cpus()[0]?.model.trim()}`
   print(machine)
   const flags = tokens.flatMap((one) =>
-    one.kind === "option" && one.value !== undefined ? [` ${one.rawName} ${one.value}`] : [],
+    one.kind === "option" && one.value !== undefined
+      ? [` ${one.rawName} ${basename(one.value)}`]
+      : [],
   )
   const parts: string[] = []
   let code = 0
@@ -109,7 +118,7 @@ async function run(): Promise<number> {
     }
   }
   print(`\n${parts.join("\n\n")}`)
-  if (positionals.length === 0) print(`\nNot measured, since they take minutes: ${LONG.join(" ")}`)
+  if (positionals.length === 0) print(`\nNot measured, since they weren't named: ${LONG.join(" ")}`)
   return code
 }
 

@@ -3,13 +3,13 @@
  * hand, and a member inside an application. Both use the published package. Works only on Linux.
  */
 
-import { type ChildProcess, spawn, spawnSync } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { withCrowd } from "./crowd.ts"
 import { memoryMbOf, privateMbOf } from "./meters.ts"
-import { buildPackage, PACKAGE } from "./package.ts"
+import { buildPackage, type Package, PACKAGE, quorate, secondDevice } from "./package.ts"
 import { type Line, print, short } from "./table.ts"
 
 /** In this time the process has finished its work and is at rest. */
@@ -22,24 +22,30 @@ const APPLICATION = `
   setInterval(() => {}, 2 ** 30)
   console.log()`
 
-export async function rss(): Promise<readonly Line[]> {
+export async function rss(other: Package | null): Promise<readonly Line[]> {
   print("Memory of a connected member, after a refresh")
   buildPackage()
   const server = textOf(await memoryOf(["-e", SERVER]))
   return withCrowd(1, 0, async ({ options }) => {
-    const profile = `${options.profile}-second`
-    const ticket = quorate("invite", "--profile", options.profile).trim()
-    quorate("join", ticket, "--key", "file", "--profile", profile)
-    const lineOf = async (measured: string, args: readonly string[]): Promise<Line> => {
-      const refresh = (): void => void quorate("token", "--force", "--profile", profile)
-      const result = textOf(await memoryOf(args, refresh))
+    const profile = secondDevice(options.profile)
+    const refresh = (): void => void quorate("token", "--force", "--profile", profile)
+    const lineOf = async (
+      measured: string,
+      argsOf: (one: Package) => readonly string[],
+    ): Promise<Line> => {
+      const result = textOf(await memoryOf(argsOf(PACKAGE), refresh))
       print(`  ${measured}: ${result}`)
-      return { measured, result, beside: { "Bare Node server": server } }
+      const release = other && { [other.name]: textOf(await memoryOf(argsOf(other), refresh)) }
+      return { measured, result, beside: { ...release, "Bare Node server": server } }
     }
-    const application = ["--input-type=module", "-e", APPLICATION, PACKAGE.library, profile]
+    const application = ["--input-type=module", "-e", APPLICATION]
     return [
-      await lineOf("`quorate run`", [PACKAGE.command, "run", "--profile", profile]),
-      await lineOf("A Node application that is a member", application),
+      await lineOf("`quorate run`", ({ command }) => [command, "run", "--profile", profile]),
+      await lineOf("A Node application that is a member", ({ library }) => [
+        ...application,
+        library,
+        profile,
+      ]),
     ]
   })
 }
@@ -69,12 +75,4 @@ async function memoryOf(args: readonly string[], use = (): void => undefined): P
     child.kill()
     await exit
   }
-}
-
-function quorate(...args: readonly string[]): string {
-  const { status, stderr, stdout } = spawnSync(process.execPath, [PACKAGE.command, ...args], {
-    encoding: "utf8",
-  })
-  if (status !== 0) throw new Error(`${args[0] ?? ""} ended with ${status}: ${stderr}`)
-  return stdout
 }

@@ -8,63 +8,104 @@ import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 
 import { withCrowd } from "./crowd.ts"
-import { buildPackage, PACKAGE } from "./package.ts"
+import { buildPackage, type Package, PACKAGE } from "./package.ts"
 import { head, type Line, medianOf, print, row, short } from "./table.ts"
 
 const ROOT = join(import.meta.dirname, "..")
 
-export async function starts(rounds: number): Promise<readonly Line[]> {
-  print(`Starting: ${rounds} times each, in turn`)
-  buildPackage()
-  const times = await withCrowd(1, 0, async ({ processes: [primary], options }) => {
-    const token = ["token", "--profile", options.profile]
-    const node = (...args: readonly string[]): readonly string[] => [process.execPath, ...args]
-    const refresh = node(PACKAGE.command, ...token, "--force")
-    const ipcClient = alternating(rounds, { nothing: node("-e", "0"), refreshed: refresh })
-    // The primary process stores its token when it closes. The commands read it from there.
-    await primary?.ask({ type: "close" })
-    const alone = alternating(rounds, {
-      nothing: node("-e", "0"),
-      bare: node("-e", BARE, join(options.profile, "state.db")),
-      valid: node(PACKAGE.command, ...token),
-      refreshed: refresh,
-      status: node(PACKAGE.command, "status", "--profile", options.profile),
-      checkout: [join(ROOT, "node_modules/.bin/quorate"), ...token],
-      imported: node("--input-type=module", "-e", `import ${JSON.stringify(PACKAGE.library)}`),
-    })
-    return { ...alone, guest: ipcClient }
-  })
-  const { guest: ipcClient } = times
-  head("ms of processor time")
-  row("node -e 0", times.nothing)
-  row("ten lines that do the least it takes", times.bare)
-  row("quorate token, as published", times.valid)
-  row("the same, when it refreshes the token", times.refreshed)
-  row("the same, when another process hosts the login", ipcClient.refreshed)
-  row("quorate status", times.status)
-  row("quorate token, of this checkout", times.checkout)
-  row('import "quorate", the whole process', times.imported)
-  return [
-    lineOf("`quorate token` with a valid token", times.valid, times.nothing),
-    lineOf("`quorate token` when it refreshes", times.refreshed, times.nothing),
-    lineOf(
-      "`quorate token` when a running member refreshes",
-      ipcClient.refreshed,
-      ipcClient.nothing,
-    ),
-    lineOf("`quorate status`", times.status, times.nothing),
-    lineOf("`quorate token` in a checkout, with a valid token", times.checkout, times.nothing),
-    lineOf('`import "quorate"`', times.imported, times.nothing),
-  ]
+/** A row of the table. */
+interface Command {
+  readonly measured: string
+  /** The command line for a package. Null if the row doesn't apply to that package. */
+  readonly line: (one: Package) => readonly string[] | null
 }
 
-function lineOf(measured: string, times: readonly number[], nothing: readonly number[]): Line {
-  const ratio = (medianOf(times) / medianOf(nothing)).toFixed(2)
-  return {
+const node = (...args: readonly string[]): readonly string[] => [process.execPath, ...args]
+
+export async function starts(rounds: number, other: Package | null): Promise<readonly Line[]> {
+  print(`Starting: ${rounds} times each, in turn`)
+  buildPackage()
+  head("ms of processor time")
+  return withCrowd(1, 0, async ({ processes: [primary], options: { profile } }) => {
+    const token = ["token", "--profile", profile]
+    const refresh: Command["line"] = ({ command }) => node(command, ...token, "--force")
+    const asIpcClient = inTurn(rounds, other, [
+      { measured: "`quorate token` when a running member refreshes", line: refresh },
+    ])
+    // The primary process stores its token when it closes. The commands read it from there.
+    await primary?.ask({ type: "close" })
+    const alone = inTurn(rounds, other, [
+      {
+        measured: "`quorate token` with a valid token",
+        line: ({ command }) => node(command, ...token),
+      },
+      { measured: "`quorate token` when it refreshes", line: refresh },
+      {
+        measured: "`quorate status`",
+        line: ({ command }) => node(command, "status", "--profile", profile),
+      },
+      {
+        measured: "`quorate token` in a checkout, with a valid token",
+        line: (one) =>
+          one === PACKAGE ? [join(ROOT, "node_modules/.bin/quorate"), ...token] : null,
+      },
+      {
+        measured: "The least that reads an encrypted token from SQLite",
+        line: (one) => (one === PACKAGE ? node("-e", BARE, join(profile, "state.db")) : null),
+      },
+      {
+        measured: '`import "quorate"`',
+        line: ({ library }) =>
+          node("--input-type=module", "-e", `import ${JSON.stringify(library)}`),
+      },
+    ])
+    return [...alone.slice(0, 2), ...asIpcClient, ...alone.slice(2)]
+  })
+}
+
+/**
+ * Runs the commands and an empty Node `rounds` times, one after the other. Two more rounds before
+ * those aren't counted: the first one stores V8's compiled code.
+ */
+function inTurn(
+  rounds: number,
+  other: Package | null,
+  commands: readonly Command[],
+): readonly Line[] {
+  const timed = (line: readonly string[] | null, { caches } = PACKAGE) => ({
+    caches,
+    line,
+    times: [] as number[],
+  })
+  const nothing = timed(node("-e", "0"))
+  const rows = commands.map(({ line, measured }) => ({
     measured,
-    result: `${short(medianOf(times))} ms (${ratio}×)`,
-    beside: { "`node -e 0`": `${short(medianOf(nothing))} ms` },
+    own: timed(line(PACKAGE)),
+    others: other === null ? timed(null) : timed(line(other), other),
+  }))
+  for (let round = -1; round <= rounds; round += 1) {
+    for (const { caches, line, times } of [
+      nothing,
+      ...rows.flatMap(({ others, own }) => [own, others]),
+    ]) {
+      const took = line && cpuMs(line, caches)
+      if (took !== null && round > 0) times.push(took)
+    }
   }
+  const nothingMs = medianOf(nothing.times)
+  const cell = (times: readonly number[]): string =>
+    times.length === 0
+      ? ""
+      : `${short(medianOf(times))} ms (${(medianOf(times) / nothingMs).toFixed(2)}×)`
+  return rows.map(({ measured, others, own }) => {
+    row(measured, own.times)
+    const release = other && { [other.name]: cell(others.times) }
+    return {
+      measured,
+      result: cell(own.times),
+      beside: { ...release, "`node -e 0`": `${short(nothingMs)} ms` },
+    }
+  })
 }
 
 /** The least that a program can do which reads an encrypted token from a SQLite file. */
@@ -78,36 +119,13 @@ const BARE = `
   writeSync(1, cipher.update(String(tables)))
 `
 
-/**
- * Runs the commands `rounds` times, one after the other.
- *
- * @returns the processor time of each, in ms. The first two rounds aren't counted: the first one
- *   stores V8's compiled code.
- */
-function alternating<K extends string>(
-  rounds: number,
-  commands: Readonly<Record<K, readonly string[]>>,
-): Record<K, number[]> {
-  const names = Object.keys(commands) as K[]
-  const times = Object.fromEntries(names.map((name) => [name, []])) as unknown as Record<
-    K,
-    number[]
-  >
-  for (let round = -1; round <= rounds; round += 1) {
-    for (const name of names) {
-      const took = cpuMs(commands[name])
-      if (round > 0) times[name].push(took)
-    }
-  }
-  return times
-}
-
 /** Doesn't count processes that the command leaves running, such as the refresh worker. */
-function cpuMs([command = "", ...args]: readonly string[]): number {
+function cpuMs([command = "", ...args]: readonly string[], caches: string): number {
   // In its second line, `times` prints the time of the processes that the shell has waited for.
   const measured = ["-c", '"$@" >/dev/null && times', "bash", command, ...args]
   const { status, stdout } = spawnSync("bash", measured, {
     encoding: "utf8",
+    env: { ...process.env, XDG_CACHE_HOME: caches },
     stdio: ["ignore", "pipe", "inherit"],
   })
   if (status !== 0) throw new Error(`${command} ${args[0] ?? ""} ended with ${status}`)
