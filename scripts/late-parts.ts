@@ -67,6 +67,8 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "session-invite-join": "src/session/invite/join.ts",
   "session-invite-open-with-ticket": "src/session/invite/open-with-ticket.ts",
   "session-invite-prepare-join": "src/session/invite/prepare-join.ts",
+  "session-invite-short-code": "src/session/invite/short-code.ts",
+  "session-invite-ticket-client": "src/session/invite/ticket-client.ts",
   "session-login-log-in": "src/session/login/log-in.ts",
   "session-other-tool": "packages/remote/src/follow/open.ts",
   "session-process-commit-kept": "src/session/process/commit-kept.ts",

@@ -9,6 +9,7 @@ import { resolve } from "node:path"
 
 import { equalBytes } from "../../core/base/bytes.ts"
 import { isQuorateError, tryOrNull } from "../../core/base/errors.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
 import { fingerprint } from "../../io/crypto/member-key.ts"
 import { looksLikeCode, parseCode } from "../../io/crypto/short-code.ts"
 import { parseTicket } from "../../io/crypto/ticket.ts"
@@ -19,12 +20,11 @@ import { asMultiaddr } from "../../io/wire/options/typed-address.ts"
 import type { Applicant } from "../../io/wire/pairing.ts"
 import { checkProfileOption } from "../check-options.ts"
 import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
+import { loadNetworkCode } from "../process/load-in-steps.ts"
 import { isInUse } from "../profile/joinable.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { JoinClusterOptions, Joined } from "../types.ts"
 import { prepareJoin } from "./prepare-join.ts"
-import { fetchTicketForCode } from "./short-code.ts"
-import { joinWithTicket } from "./ticket-client.ts"
 
 /** This process's attempt for each profile. */
 const attempts = new Map<string, Promise<Joined>>()
@@ -86,6 +86,10 @@ async function join(options: JoinClusterOptions): Promise<Joined> {
   const direct = isCode ? null : parseTicket(given)
   // If the inviter dials this device, its members will do the same later, at the same port.
   const listen = profile.listen ?? listenFor(direct?.listen)
+  // Only now, because applications pass their ticket at every start.
+  await loadNetworkCode()
+  const { fetchTicketForCode } = await awaitLazyImport(import("./short-code.ts"))
+  const { joinWithTicket } = await awaitLazyImport(import("./ticket-client.ts"))
   const joining = await prepareJoin({ ...profile, listen, signal }, hashOf(given))
   try {
     const { identity } = joining

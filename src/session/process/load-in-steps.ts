@@ -6,6 +6,7 @@
 
 import { awaitLazyImport } from "../../core/base/late.ts"
 import type * as NetworkPart from "../../io/network/transport.ts"
+import type * as ProfilePart from "./open-profile.ts"
 import type * as PrimaryPart from "./primary.ts"
 
 /** Resolves after the event loop has run all of its phases once. */
@@ -20,6 +21,20 @@ export async function yieldToEventLoop(): Promise<void> {
 async function step<T>(load: () => Promise<T>, pause = yieldToEventLoop): Promise<T> {
   await pause()
   return awaitLazyImport(load())
+}
+
+/** Loads what every process of a profile needs. */
+export async function loadProfileCode(): Promise<typeof ProfilePart> {
+  // Node's own modules are a third of this part's cost.
+  for (const name of ["node:crypto", "node:net", "node:fs/promises"]) process.getBuiltinModule(name)
+  return step(() => import("./open-profile.ts"))
+}
+
+/** Loads a part for joining a cluster. All of them need the profile's code and the schemas. */
+export async function loadJoinCode<T>(part: () => Promise<T>): Promise<T> {
+  await loadProfileCode()
+  await step(() => import("../../io/wire/options/session.ts"))
+  return step(part)
 }
 
 /** Loads what a primary process needs, except for the network. */
