@@ -1,17 +1,21 @@
 // @module-tag long
 
-// Tests what only the packed package does: it has its own cache of compiled code, and small
-// versions of `Headers` and `Response` (see `scripts/bundle.ts`).
+// Tests what only the packed package does: it has its own cache of compiled code, small
+// versions of `Headers` and `Response`, and few files (see `scripts/bundle.ts`).
 
+import { execFile } from "node:child_process"
 import { globSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { promisify } from "node:util"
 
 import { beforeAll, expect, test } from "vitest"
 
 import { type Lab, lab } from "./cli/quorate.ts"
 import { application } from "./packed.ts"
 import { removeFolder } from "../helpers/folders.ts"
+import * as profiles from "../session/profiles.ts"
+import { joinCluster } from "../../src/index.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-build-changes-"))
 const command = join(directory, "application/node_modules/quorate/dist/lib/entry.cjs")
@@ -63,4 +67,61 @@ test("the small Response lets oauth4webapi read metadata, tokens and errors", as
   expect((await one.json("token", "--force")).value).toMatchObject({
     error: { code: "LOGIN_REQUIRED" },
   })
+})
+
+/** Prints each file that it loads, with the number of the event loop's iteration. */
+const STARTING = `
+  import { registerHooks } from "node:module"
+  const files = []
+  let [iteration, hasToken] = [0, false]
+  const count = () => ((iteration += 1), setImmediate(count).unref())
+  count()
+  registerHooks({
+    load(url, context, next) {
+      const loaded = next(url, context)
+      const text = String(loaded.source)
+      const has = (words) => text.includes(words)
+      const isSlow = has("generateKeyPairFromSeed(") || has("a.localeCompare(b)")
+      if (url.startsWith("file:"))
+        files.push({ iteration, hasToken, isSlow, bytes: text.length, isLibp2p: has("node_modules/@libp2p/") })
+      return loaded
+    },
+  })
+  const { openSession } = await import("quorate")
+  const session = await openSession({ profile: process.argv[1], ticket: process.argv[2], key: "file" })
+  await session.getToken()
+  hasToken = true
+  await session.close()
+  console.log(JSON.stringify(files))
+`
+
+test("a paired application gets its stored token before libp2p loads, and loads in small steps", async () => {
+  const listen = ["127.0.0.1:0"]
+  const { session } = await profiles.loggedIn(await profiles.server(), { cluster: { listen } })
+  const [profile, { ticket }] = [profiles.directory(), await session.invite()]
+  await joinCluster({ profile, ticket, listen, key: "file" })
+  const joined = await profiles.open({ profile })
+  await joined.getToken()
+  await joined.close()
+
+  for (const given of ["", ticket]) {
+    const args = ["--input-type=module", "--eval", STARTING, profile, given]
+    const cwd = join(directory, "application")
+    const files: {
+      iteration: number
+      bytes: number
+      hasToken: boolean
+      isLibp2p: boolean
+      isSlow: boolean
+    }[] = JSON.parse((await promisify(execFile)(process.execPath, args, { cwd })).stdout)
+
+    const beforeToken = files.filter(({ hasToken }) => !hasToken)
+    expect(beforeToken.filter(({ isLibp2p }) => isLibp2p)).toEqual([])
+    expect(files.some(({ isLibp2p }) => isLibp2p)).toBe(true)
+    expect(beforeToken.length).toBeLessThan(130)
+    expect(files.filter(({ isSlow }) => isSlow)).toEqual([])
+    const steps = [...Map.groupBy(files, ({ iteration }) => iteration).values()]
+    const bytes = steps.map((step) => step.reduce((sum, file) => sum + file.bytes, 0))
+    expect(Math.max(...bytes)).toBeLessThan(800_000)
+  }
 })
