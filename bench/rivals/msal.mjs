@@ -49,7 +49,11 @@ export async function logIn(file) {
     client_info: encoded({ uid: "user", utid: "tenant" }),
   }
   const respond = async () => ({ status: 200, headers: {}, body })
-  await client(file, respond).acquireTokenByRefreshToken({ refreshToken: "first", scopes })
+  await client(file, respond).acquireTokenByRefreshToken({
+    refreshToken: "first",
+    scopes,
+    forceCache: true,
+  })
 }
 
 export async function cachedToken(file) {
