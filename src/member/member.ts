@@ -88,7 +88,7 @@ export class Member {
   // -- start and stop ---------------------------------------------------------------------------
 
   /** @param options see `ClusterCoordinatorOptions`. */
-  async start({ servesBeforeNetwork = false } = {}): Promise<void> {
+  async start({ servesBeforeNetwork }: { readonly servesBeforeNetwork: boolean }): Promise<void> {
     const { isRemoved, oldDisk, rejoin } = this.membership
     if (isRemoved) return void this.login.finalResults.start(() => this.#listen())
     if (servesBeforeNetwork && this.#canServeWithoutNetwork()) {
