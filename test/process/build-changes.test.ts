@@ -120,8 +120,9 @@ test("a paired application gets its stored token before libp2p loads, and loads 
     expect(files.some(({ isLibp2p }) => isLibp2p)).toBe(true)
     expect(beforeToken.length).toBeLessThan(130)
     expect(files.filter(({ isSlow }) => isSlow)).toEqual([])
-    const steps = [...Map.groupBy(files, ({ iteration }) => iteration).values()]
-    const bytes = steps.map((step) => step.reduce((sum, file) => sum + file.bytes, 0))
+    const bytes = files.map(({ iteration }) =>
+      files.reduce((sum, file) => sum + (file.iteration === iteration ? file.bytes : 0), 0),
+    )
     expect(Math.max(...bytes)).toBeLessThan(800_000)
   }
 })
