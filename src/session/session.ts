@@ -376,6 +376,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { invite } = this.#parts
     if (invite === undefined) throw usageError("USAGE", "only a member of the cluster can invite")
     const invitation = await keepAliveDuring(invite(options))
+    if (this.#closing.signal.aborted) {
+      // Closing has withdrawn only the invitations that were open by then.
+      await invitation.withdraw()
+      throw sessionClosed()
+    }
     return { ...invitation, completed: () => keepAliveDuring(this.#completed(invitation)) }
   }
 

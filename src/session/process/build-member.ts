@@ -50,7 +50,7 @@ import { StandbyFiles } from "../standby/files.ts"
 import { type StandbyHooks, standbyHooks } from "../standby/member-hooks.ts"
 import { createLoginNotesStore } from "../standby/login-notes.ts"
 import { LazyTransport } from "./lazy-network.ts"
-import { loadNetworkCode } from "./load-in-steps.ts"
+import { loadNetworkCode } from "./load-network.ts"
 import { checkStoreForRestore } from "./restored-store.ts"
 import type * as WitnessStoragePart from "./witness-storage.ts"
 

@@ -55,9 +55,11 @@ import { ClusterSession } from "../session.ts"
 import { FallbackCoordinator } from "../standby/coordinator.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../device-types.ts"
+import type * as InvitePart from "../invite/invite.ts"
 import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
-import { loadNetworkCode, loadPrimaryCode, yieldToEventLoop } from "./load-in-steps.ts"
+import { loadNetworkCode } from "./load-network.ts"
+import { loadPrimaryCode } from "./load-primary.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
 import { PrimaryElection } from "./primary-election.ts"
 import { restorePolicyForOldReleases } from "../compat/old-releases.ts"
@@ -159,8 +161,7 @@ async function open(
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
       ...(wanted !== null && { canRecoverFrom: offerSecret(shared, wanted) }),
       invite: async (given) => {
-        await loadNetworkCode()
-        const { openInvitation } = await awaitLazyImport(import("../invite/invite.ts"))
+        const { openInvitation } = await loadInviteCode()
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
         const parts = { directory, key: await keyOf(false), admit, memberPort: election.memberPort }
         const opened = await openInvitation(parts, given)
@@ -175,6 +176,11 @@ async function open(
     await coordinator.close()
     throw error
   }
+}
+
+async function loadInviteCode(): Promise<typeof InvitePart> {
+  await loadNetworkCode()
+  return awaitLazyImport(import("../invite/invite.ts"))
 }
 
 interface Joining extends Omit<PrimaryOptions, "reopen"> {
@@ -309,9 +315,7 @@ async function loadPrimary(
     const token = keptToken(directory, await keyOf(false))
     if (token !== null && token.endsAtUptimeMs <= systemClock.uptimeMs()) startRefreshWorkerAhead()
   }
-  const loaded = await loadPrimaryCode()
-  await yieldToEventLoop()
-  return loaded.hostProfile
+  return (await loadPrimaryCode()).hostProfile
 }
 
 /**

@@ -11,7 +11,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import type { TokenResponse } from "../../core/oauth/types.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
 import type { Session } from "../types.ts"
-import { loadPrimaryCode } from "./load-in-steps.ts"
+import { loadPrimaryCode } from "./load-primary.ts"
 import { openSession } from "./open-profile.ts"
 import { WARM_UP_PREFIX } from "./restored-store.ts"
 
@@ -49,7 +49,6 @@ export function prepare(): Promise<void> {
 
 async function loadAndWarmUp(): Promise<void> {
   await loadPrimaryCode(() => pause(PAUSE_FOR_APPLICATION_MS))
-  await pause(PAUSE_FOR_APPLICATION_MS)
   if (existsSync(STAGE)) await warmUp()
 }
 

@@ -11,7 +11,7 @@ import { directory, loggedIn, open, server } from "../profiles.ts"
 
 /** The real network, which loads only when `held` has settled. */
 const loading = vi.hoisted(() => ({ held: Promise.resolve() }))
-vi.mock(import("../../../src/session/process/load-in-steps.ts"), async (original) => {
+vi.mock(import("../../../src/session/process/load-network.ts"), async (original) => {
   const real = await original()
   return { ...real, loadNetworkCode: () => loading.held.then(real.loadNetworkCode) }
 })
@@ -83,6 +83,17 @@ test("a network that fails to load is reported in the status, and nothing is sen
   network.reject(new QuorateError("RESTART_NEEDED", "retryable", "quorate was updated"))
 
   await vi.waitFor(() => expect(desk.status().cause).toBe("restart_needed"))
-  await expect(desk.getToken({ mode: "force", timeoutMs: 100 })).rejects.toThrow()
+  await expect(desk.getToken({ mode: "force", timeoutMs: 100 })).rejects.toThrow(QuorateError)
   expect(as.counters().refreshes).toBe(0)
+})
+
+test("an invitation fails if its session is closed while the network loads", async () => {
+  const { session } = await loggedIn(await server(), { cluster: { listen } })
+  const network = holdNetwork()
+
+  const invited = session.invite()
+  await session.close()
+  network.resolve()
+
+  await expect(invited).rejects.toMatchObject({ code: "CLOSED" })
 })
