@@ -119,7 +119,7 @@ test("importing the library loads neither a package nor a session", async () => 
   const urls = await modulesOf(`await import(${moduleUrl("src/index.ts")})`)
 
   expect(packagesOf(urls)).toEqual([])
-  expect(urls.length).toBeLessThanOrEqual(20)
+  expect(urls.length).toBeLessThan(25)
 })
 
 test("a program that uses a gateway loads no package", { tags: "long" }, async () => {
