@@ -32,7 +32,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   const member = assembleMember(options)
   const { storageWitness } = options
   storageWitness?.attach(member)
-  const { context, membership, networkStart, replicatedLog } = member
+  const { context, membership, replicatedLog } = member
   const { clock } = context
   const { snapshots, views } = replicatedLog.parts
   const { gracefulLeave } = membership
@@ -65,30 +65,23 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     await gracefulLeave.prepareFor("exit", isRefreshingAtStorage)
     await member.close()
   }
-  /** A call that may start a refresh takes effect when the network runs. */
-  const withNetwork = (call: () => void): void => {
-    if (!networkStart.isPending) return call()
-    networkStart.after(async () => call()).catch((error: unknown) => member.stop(error))
-  }
-  return {
+  return afterNetworkStart(member, {
     start: () => member.start({ servesBeforeNetwork: options.servesBeforeNetwork === true }),
     token: () => loginRunner.token(),
-    demand: (wanted) => withNetwork(() => demand(wanted)),
-    used: (target) =>
-      withNetwork(() => {
-        loginRunner.used(target)
-        snapshots.tokenUsed()
-      }),
-    hurry: () => withNetwork(() => loginRunner.decide({ type: "hurry" })),
+    demand,
+    used: (target) => {
+      loginRunner.used(target)
+      snapshots.tokenUsed()
+    },
+    hurry: () => loginRunner.decide({ type: "hurry" }),
     provider: () => loginRunner.commands.provider(),
-    run: (command, argument) =>
-      networkStart.after(() => {
-        storageWitness?.wanted()
-        return commands[command](argument)
-      }),
-    catchUp: () => networkStart.after(async () => storageWitness?.look()),
+    run: (command, argument) => {
+      storageWitness?.wanted()
+      return commands[command](argument)
+    },
+    catchUp: async () => storageWitness?.look(),
     confirmState: async () => {
-      await networkStart.after(() => views.confirmed(CONFIRM_MS))
+      await views.confirmed(CONFIRM_MS)
       return true
     },
     status: () => member.status(),
@@ -99,7 +92,30 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
       await gracefulLeave.prepareFor("sleep", isRefreshingAtStorage)
     },
     resume: () => member.woke(),
-    close: () => (closing ??= networkStart.after(close)),
+    close: () => (closing ??= close()),
+  })
+}
+
+/** Makes the calls that may start a refresh or wait for a peer take effect when the network runs. */
+function afterNetworkStart(
+  member: Member,
+  direct: Coordinator & Required<Pick<Coordinator, "catchUp" | "confirmState" | "hurry">>,
+): Coordinator {
+  const { networkStart } = member
+  const later = (call: () => void): void => {
+    if (!networkStart.isPending) return call()
+    networkStart.after(async () => call()).catch((error: unknown) => member.stop(error))
+  }
+  return {
+    ...direct,
+    demand: (wanted) => later(() => direct.demand(wanted)),
+    used: (target) => later(() => direct.used(target)),
+    hurry: () => later(() => direct.hurry()),
+    run: (command, argument) => networkStart.after(() => direct.run(command, argument)),
+    catchUp: () => networkStart.after(() => direct.catchUp()),
+    confirmState: () => networkStart.after(() => direct.confirmState()),
+    // After the calls above, so that a logout isn't lost.
+    close: () => networkStart.after(() => direct.close()),
   }
 }
 
