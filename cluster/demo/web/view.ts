@@ -139,10 +139,25 @@ function viewOfMember(member: Member, { log, playground }: Watched): Shown {
     self: false,
     role: role as Shown["role"],
     generation: sharedGeneration(member, log),
-    stage: seen?.stage ?? null,
+    stage: seen === null ? null : ownStage(name, seen, Date.now()),
     isOnStandby: seen?.standby === "active",
     state: playground.stateOf(member),
   }
+}
+
+/**
+ * A stage describes the login, so all members report `refreshing` during a refresh. In the row of
+ * one member that would mean that it sends a request, which only the lock holder does. Null if the
+ * member only waits for the holder's token.
+ */
+export function ownStage(
+  name: string,
+  { expiresAtMs, holder, stage, standby }: MemberReport,
+  nowMs: number,
+): Shown["stage"] {
+  const isSending = stage === "refreshing" || stage === "retrying"
+  if (!isSending || holder === name || standby === "active") return stage
+  return (expiresAtMs ?? 0) > nowMs ? "ready" : null
 }
 
 function serverOf({ isOnline, server, standbyLogins }: Playground): DemoPicture["server"] {
