@@ -16,7 +16,7 @@ test.each([
   "without-vscode/main.ts",
   "phone.ts",
   "mcp-client.ts",
-  "desktop/without-electron.mjs",
+  "desktop/without-electron/main.mjs",
 ])("the example %s runs and shows what it claims", async (name) => {
   const { code, output } = await runExample(name)
 

@@ -37,22 +37,28 @@ exec ${command.join(" ")} "$0" "$@"
       stdio: ["ignore", "inherit", "inherit", "ipc"],
     })
     this.#running.push(app)
-    let last = ""
+    let view = null
     let page = null
-    app.on("message", ({ opened, shown }) => {
-      if (opened !== undefined) page = opened
-      if (shown !== undefined && shown !== last) process.stdout.write(`  [ ${shown} ]\n`)
-      last = shown ?? last
+    app.on("message", (message) => {
+      page = message.opened ?? page
+      view = message.view ?? view
     })
     const until = async (holds) => {
       while (!holds()) await pause(50)
     }
     return {
+      process: app,
       does: (what) => app.send(what),
-      /** Resolves when the window shows this text. */
-      shows: (text) => until(() => last.includes(text)),
-      /** The address that the application opens in the browser. */
-      opens: () => until(() => page !== null).then(() => page),
+      clicks: (action) => app.send({ sent: ["act", action, ""] }),
+      /** Resolves with the view when its banner has this title, and no dialog covers it. */
+      shows: (title) =>
+        until(() => view?.banner.title === title && view.dialog.title === "").then(() => view),
+      /** The next address that the application opens in the browser. */
+      async opens() {
+        page = null
+        await until(() => page !== null)
+        return page
+      },
       ended: once(app, "exit"),
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Imitates the parts of a packaged Electron that `main.mjs` uses, for machines without Electron.
+ * Imitates the parts of a packaged Electron that `../electron` uses, for machines without Electron.
  * What the user does and sees is sent over the channel to the process that started this one,
- * `without-electron.mjs`.
+ * `main.mjs`.
  *
  * `electron.mjs EXECUTABLE ...ARGS` always starts the application, even if the arguments name
  * another file, because none of Electron's fuses is on.
@@ -10,16 +10,17 @@
 import { EventEmitter } from "node:events"
 import { appendFileSync } from "node:fs"
 import { registerHooks } from "node:module"
+import { join } from "node:path"
 
 const [, , executable, ...args] = process.argv
 const tell = (what, value) => process.send?.({ [what]: value })
-const handlers = new Map()
 
 class App extends EventEmitter {
   #ready = Promise.withResolvers()
   requestSingleInstanceLock = () => true
   whenReady = () => this.#ready.promise
   getPath = () => process.env["EXAMPLE_DATA"]
+  getAppPath = () => join(import.meta.dirname, "../electron")
   exit = () => process.exit()
   open = () => this.#ready.resolve()
   quit() {
@@ -32,15 +33,16 @@ class App extends EventEmitter {
 export const app = new App()
 export const powerMonitor = new EventEmitter()
 export const autoUpdater = Object.assign(new EventEmitter(), { quitAndInstall: () => app.quit() })
-export const ipcMain = { handle: (name, handler) => handlers.set(name, handler) }
+export const ipcMain = new EventEmitter()
 export const shell = { openExternal: async (url) => tell("opened", url) }
 export class BrowserWindow {
-  webContents = { send: (_channel, { text }) => tell("shown", text) }
+  webContents = Object.assign(new EventEmitter(), { send: tell })
+  isDestroyed = () => false
   loadFile = async () => appendFileSync(`${executable}.windows`, "1")
 }
 
-process.on("message", ({ click, downloaded, power, quit }) => {
-  if (click !== undefined) void handlers.get(click)()
+process.on("message", ({ downloaded, power, quit, sent }) => {
+  if (sent !== undefined) ipcMain.emit(sent[0], {}, ...sent.slice(1))
   if (power !== undefined) powerMonitor.emit(power)
   if (downloaded) autoUpdater.emit("update-downloaded")
   if (quit) app.quit()
@@ -53,4 +55,4 @@ registerHooks({
 })
 Object.defineProperty(process.versions, "electron", { value: "41.0.0" })
 Object.assign(process, { type: "browser", execPath: executable, argv: [executable, ...args] })
-void import("./entry.mjs").then(app.open)
+void import("../electron/entry.mjs").then(app.open)

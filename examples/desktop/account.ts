@@ -1,0 +1,144 @@
+/**
+ * All that a desktop application does with quorate. This file uses only the public API and no
+ * toolkit: copy it, call `run` from your buttons, and draw each state that `changed` gets.
+ */
+
+import {
+  type ClusterStatus,
+  describeError,
+  openSession,
+  type Session,
+  type SessionOptions,
+  type StageDescription,
+} from "quorate"
+
+export interface AccountOptions {
+  readonly session: SessionOptions
+  /** The URL that `callApi` requests with the access token. */
+  readonly api: string
+  readonly openBrowser: (url: string) => unknown
+}
+
+export type Task = "open" | "login" | "standby" | "invite" | "join" | "remove" | "logout"
+
+export interface CallResult {
+  readonly atMs: number
+  /** The HTTP status, or why there was no response. */
+  readonly outcome: number | StageDescription
+}
+
+/** Contains no token, and can be sent to another process. */
+export interface AccountState {
+  /** Null while no session is open. */
+  readonly status: ClusterStatus | null
+  /** The task in progress. */
+  readonly task: Task | null
+  /** The code of the open invitation. */
+  readonly code: string | null
+  /** Why the last task failed. */
+  readonly error: StageDescription | null
+  /** The last API call. */
+  readonly call: CallResult | "waiting" | null
+}
+
+const CALL_TIMEOUT_MS = 8_000
+
+export class Account {
+  state: AccountState = { status: null, task: null, code: null, error: null, call: null }
+  /** Null while no session is open. */
+  session: Session | null = null
+  readonly #options: AccountOptions
+  readonly #changed: (state: AccountState) => void
+  #cancel = new AbortController()
+  #running: Promise<void> = Promise.resolve()
+
+  constructor(options: AccountOptions, changed: (state: AccountState) => void) {
+    this.#options = options
+    this.#changed = changed
+  }
+
+  /** Runs one task at a time. `value` is the code for `join`, and the device's ID for `remove`. */
+  run(task: Task, value = ""): void {
+    if (this.state.task !== null) return
+    this.#cancel = new AbortController()
+    this.#update({ task, error: null })
+    this.#running = this.#perform(task, value, this.#cancel.signal)
+      .then(() => null, describeError)
+      .then((error) =>
+        this.#update({ task: null, code: null, error: error?.silent ? null : error }),
+      )
+  }
+
+  /** Cancels the task in progress, or dismisses the error of the last one. */
+  cancel(): void {
+    this.#cancel.abort()
+    this.#update({ error: null })
+  }
+
+  async callApi(): Promise<void> {
+    if (this.session === null || this.state.call === "waiting") return
+    this.#update({ call: "waiting" })
+    try {
+      const signal = AbortSignal.timeout(CALL_TIMEOUT_MS)
+      const response = await this.session.fetch(this.#options.api, { signal })
+      await response.body?.cancel()
+      this.#update({ call: { atMs: Date.now(), outcome: response.status } })
+    } catch (error) {
+      this.#update({ call: { atMs: Date.now(), outcome: describeError(error) } })
+    }
+  }
+
+  /** Call this before the application exits, so that the other devices can continue without it. */
+  async close(): Promise<void> {
+    this.#cancel.abort()
+    // A session that is still opening has to be closed too. Other tasks end when it closes.
+    if (this.session === null) await this.#running
+    await this.session?.close()
+  }
+
+  async #perform(task: Task, value: string, signal: AbortSignal): Promise<unknown> {
+    const { session } = this
+    if (session === null) return this.#open({ signal })
+    const { openBrowser } = this.#options
+    switch (task) {
+      case "open":
+        return null
+      case "login":
+      case "standby":
+        return session.login({ standby: task === "standby", openBrowser, signal })
+      case "invite": {
+        const invitation = await session.invite({ code: true, signal })
+        this.#update({ code: invitation.code })
+        return invitation.ended
+      }
+      case "join":
+        this.session = null
+        await session.close()
+        // A failed join leaves the profile as it was.
+        return this.#open({ ticket: value, signal }).catch(async (error: unknown) => {
+          await this.#open({})
+          throw error
+        })
+      case "remove":
+        return session.removeMember(value)
+      case "logout":
+        return session.logout({ revoke: true })
+    }
+  }
+
+  async #open(more: Pick<SessionOptions, "signal" | "ticket">): Promise<void> {
+    this.#update({ status: null, call: null })
+    const session = await openSession({ ...this.#options.session, ...more })
+    this.session = session
+    session.subscribe((event) => {
+      if (event.type === "status" && session === this.session)
+        this.#update({ status: event.status })
+    })
+    this.#update({ status: session.status() })
+  }
+
+  #update(change: Partial<AccountState>): void {
+    this.state = { ...this.state, ...change }
+    this.#changed(this.state)
+  }
+}

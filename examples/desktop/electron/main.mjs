@@ -1,0 +1,76 @@
+/**
+ * The main process of an Electron application. It connects `../account.ts` to a page, and to the
+ * events for sleep, quitting and updates.
+ */
+
+import { hostname } from "node:os"
+import { join } from "node:path"
+
+import { app, autoUpdater, BrowserWindow, ipcMain, powerMonitor, shell } from "electron"
+
+import { present } from "../presenter.ts"
+import { ACTIONS } from "../view.ts"
+
+/** The default is the test server that the README starts. */
+const ISSUER = process.env["EXAMPLE_ISSUER"] ?? "http://127.0.0.1:8765"
+
+// If the application is started a second time, the first one shows its window. Don't use `await` at
+// the top level, because Electron is only ready after this file has run to its end.
+if (app.requestSingleInstanceLock()) void app.whenReady().then(start)
+else app.exit()
+
+async function start() {
+  const window = new BrowserWindow({
+    width: 380,
+    height: 540,
+    useContentSize: true,
+    minWidth: 340,
+    autoHideMenuBar: true,
+    webPreferences: { preload: join(app.getAppPath(), "preload.cjs") },
+  })
+  // Opening a session keeps this thread busy for a moment, so show the page first.
+  await window.loadFile("page.html")
+
+  const { account, act, redraw } = present(
+    hostname().slice(0, 64),
+    {
+      session: {
+        profile: join(app.getPath("userData"), "login"),
+        provider: { issuer: ISSUER, clientId: "quorate-public" },
+        origins: [ISSUER],
+      },
+      api: `${ISSUER}/me`,
+      openBrowser: (url) => shell.openExternal(url),
+    },
+    (view) => {
+      if (!window.isDestroyed()) window.webContents.send("view", view)
+    },
+  )
+  ipcMain.on("act", (_, action, value) => {
+    if (ACTIONS.includes(action) && typeof value === "string") act(action, value)
+  })
+  // The user may reload the page.
+  window.webContents.on("did-finish-load", redraw)
+  powerMonitor.on("suspend", () => void account.session?.suspend())
+  powerMonitor.on("resume", () => account.session?.resume())
+  act("open")
+
+  // If a refresh is in progress, the refresh worker finishes it without the application. See
+  // `entry.mjs`.
+  let isClosed = false
+  const close = async () => {
+    await account.close()
+    isClosed = true
+  }
+  app.on("window-all-closed", () => app.quit())
+  app.on("before-quit", (event) => {
+    if (isClosed) return
+    event.preventDefault()
+    void close().finally(() => app.quit())
+  })
+  // The installer may kill all processes that are still running.
+  autoUpdater.on(
+    "update-downloaded",
+    () => void close().finally(() => autoUpdater.quitAndInstall()),
+  )
+}

@@ -1,0 +1,76 @@
+/** Draws the `View` of `../view.ts`. Other people choose the names of devices, so nothing is HTML. */
+
+const { account } = window
+const find = (selector, within = document) => within.querySelector(selector)
+const dialog = find("dialog")
+const field = find("input")
+
+function write(element, text) {
+  if (element.textContent !== text) element.textContent = text
+  element.hidden = text === ""
+}
+
+function drawButton(element, { action, label, value }) {
+  write(element, label)
+  element.onclick = () => account.act(action, value)
+}
+
+function drawCard(element, { button, text, title, tone }) {
+  element.hidden = title === ""
+  element.dataset.tone = tone
+  write(find("h2, h3", element), title)
+  write(find("p", element), text)
+  drawButton(find("button", element), button)
+}
+
+/** Keeps the rows, so that none is replaced during a click. */
+function drawDevices(devices) {
+  const list = find("#devices")
+  while (list.children.length > devices.length) list.lastElementChild.remove()
+  while (list.children.length < devices.length)
+    list.append(find("template").content.firstElementChild.cloneNode(true))
+  for (const [index, device] of devices.entries()) drawCard(list.children[index], device)
+}
+
+function drawDialog({ button, cancel, code, field: placeholder, text, title, tone }) {
+  if (title === "") return dialog.close()
+  if (dialog.open && find("h2", dialog).textContent === title) return
+  dialog.dataset.tone = tone
+  write(find("h2", dialog), title)
+  write(find("p", dialog), text)
+  write(find("#cancel"), cancel)
+  write(find("#copy"), code === "" ? "" : "Copy code")
+  write(find("#confirm"), button.label)
+  find("progress").hidden = tone !== "busy"
+  const hidden = code === "" && placeholder === ""
+  Object.assign(field, { hidden, placeholder, readOnly: code !== "", value: code })
+  find("form").onsubmit = (event) => {
+    event.preventDefault()
+    if (button.label !== "") account.act(button.action, hidden ? button.value : field.value)
+  }
+  if (!dialog.open) dialog.showModal()
+}
+
+find("#logout").onclick = () => account.act("ask-logout", "")
+find("#invite").onclick = () => account.act("invite", "")
+find("#cancel").onclick = () => account.act("cancel", "")
+dialog.oncancel = (event) => {
+  event.preventDefault()
+  account.act("cancel", "")
+}
+find("#copy").onclick = async () => {
+  await navigator.clipboard.writeText(field.value)
+  write(find("#copy"), "Copied")
+}
+
+account.onView((view) => {
+  document.body.dataset.page = view.page
+  write(find("#device"), view.device)
+  write(find("#user"), view.account)
+  drawCard(find("#banner"), view.banner)
+  drawButton(find("#join"), view.join)
+  drawCard(find("#call"), view.call)
+  drawDevices(view.devices)
+  drawCard(find("#standby"), view.standby)
+  drawDialog(view.dialog)
+})

@@ -1,0 +1,47 @@
+/**
+ * The application: one Slint window. `demo/main.ts` runs it three times, each with its own profile.
+ * A real application has its settings built in, and needs none of the messages to the demo.
+ */
+
+import { present, type Presenter } from "../presenter.ts"
+import type { View } from "../view.ts"
+import type { FromApp, Settings, ToApp } from "./demo/device.ts"
+import { createWindow } from "./toolkit.ts"
+
+const { api, name, position, profile, provider } = JSON.parse(process.argv[2] ?? "") as Settings
+const tellDemo = (message: FromApp): void => void process.send?.(message, () => {})
+
+const main = createWindow<{ view: View; act: Presenter["act"] }>("app.slint")
+const { account, act } = present(
+  name,
+  {
+    session: {
+      profile,
+      provider,
+      origins: [new URL(api).origin],
+      // The demo leaves nothing in your keychain, and stays on this machine.
+      key: "file",
+      cluster: { listen: ["127.0.0.1:0"] },
+    },
+    api,
+    openBrowser: (url) => tellDemo({ url }),
+  },
+  (view) => {
+    main.view = view
+    tellDemo({ state: account.state })
+  },
+)
+main.act = act
+main.window.logicalPosition = position
+
+process.on("message", ({ task, value }: ToApp) => act(task, value))
+for (const end of ["disconnect", "SIGINT"]) process.on(end, () => main.window.hide())
+
+// Stands in for an application's background work, because an unused login isn't refreshed. The
+// banner says why there is no token.
+setInterval(() => void account.session?.getToken().catch(() => {}), 5_000)
+
+act("open")
+await main.run()
+await account.close()
+process.exit()
