@@ -1,6 +1,6 @@
 /** The programs that the tests in this folder need and that npm can't install. */
 
-import { accessSync, constants, existsSync } from "node:fs"
+import { accessSync, constants, globSync } from "node:fs"
 import { delimiter, join } from "node:path"
 
 import { postgresTools } from "../../cluster/stores/postgres-programs.ts"
@@ -10,7 +10,22 @@ import { postgresTools } from "../../cluster/stores/postgres-programs.ts"
  * installs them. A library has no program, so the name of its package is in both places.
  */
 export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  "{browser,dashboard,tabs}": { chromium: "chromium" },
+  "{browser,dashboard,electron-page,tabs}": { chromium: "chromium" },
+  desktop: {
+    Xvfb: "xvfb",
+    xdotool: "xdotool",
+    "dbus-daemon": "dbus",
+    ...libraries("at-spi2-core", "python3-pyatspi"),
+    ...libraries(
+      "libfontconfig1",
+      "libgbm1",
+      "libinput10",
+      "libx11-xcb1",
+      "libxcursor1",
+      "libxi6",
+      "libxkbcommon-x11-0",
+    ),
+  },
   editor: { chromium: "chromium", ip: "iproute2 (and root)", unshare: "util-linux (and root)" },
   keychain: { "dbus-run-session": "dbus", "gnome-keyring-daemon": "gnome-keyring" },
   sleep: {
@@ -84,7 +99,8 @@ export function isThere(program: string): boolean {
   if (["ip", "mount", "unshare"].includes(program) && process.getuid?.() !== 0) return false
   // Debian has a separate folder for each version of these programs.
   if (program === "postgres") return postgresTools() !== null
-  if (existsSync(`/var/lib/dpkg/info/${program}.md5sums`)) return true
+  // The file of a shared library's package is named after the architecture too.
+  if (globSync(`/var/lib/dpkg/info/${program}{,:*}.md5sums`).length > 0) return true
   // Debian keeps servers such as `sshd` in a folder that isn't on every user's PATH.
   return [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin"].some((directory) => {
     try {
