@@ -2,7 +2,7 @@
  * `npm run pictures -- DIRECTORY`: makes the pictures of the README and the manual. They show a
  * real cluster whose leader was killed, light and dark, the first questions of `quorate up`, how a
  * second machine joins, and two diagrams. With `--states` it shows the gateway's dashboard in every
- * state instead.
+ * state instead, and with `--desktop` the windows of `npm run desktop`.
  */
 
 import { spawn } from "node:child_process"
@@ -13,6 +13,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { parseArgs } from "node:util"
 
 import { type Page, startBrowser } from "../../cluster/browser.ts"
+import { takeDesktop } from "./desktop.ts"
 import { FAILOVER, REFRESH } from "./diagrams.ts"
 import { svgOf } from "./sequence.ts"
 import { takeStates } from "./take-states.ts"
@@ -27,11 +28,16 @@ const SIZE = { width: 960, height: 1_090 }
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { states: { type: "boolean", default: false } },
+  options: {
+    desktop: { type: "boolean", default: false },
+    states: { type: "boolean", default: false },
+  },
 })
 const directory = positionals[0] ?? (values.states ? "pictures" : "examples/pictures")
 mkdirSync(directory, { recursive: true })
-await (values.states ? takeStates(directory) : takeReadme())
+if (values.states) await takeStates(directory)
+else if (values.desktop) await takeDesktop(directory)
+else await takeReadme()
 
 async function takeReadme(): Promise<void> {
   writeFileSync(join(directory, "refresh.svg"), svgOf(REFRESH))
