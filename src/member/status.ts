@@ -356,6 +356,8 @@ function unlessEmpty<T>(list: readonly T[]): readonly T[] | undefined {
 // member knows the others. If no device could do so yet, finds out from when on one can. The rules
 // are in core/status/if-closed.ts.
 
+const LACKS_VOTERS: ReadonlySet<string | null> = new Set(["away", "no_quorum", "no_signal"])
+
 function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" | "irreplaceable"> {
   const { clock, replicatedLog, run, runner, self, server, stateMachine, voting } = options
   const { config, leader, term } = runner.status
@@ -364,17 +366,16 @@ function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" |
   // start.
   const isCurrent =
     leader === null ? replicatedLog.appliedTerm > 0 : replicatedLog.appliedTerm === term
-  // Whether another device could continue isn't known before the storage has responded.
-  const awaitsStorage =
-    options.storageWitness?.state === "pending" && config.voters.some(isStorageWitness)
-  if (run.hasStopped || !isCurrent || awaitsStorage) return {}
+  if (run.hasStopped || !isCurrent) return {}
   const members = voting.presences().map((presence) => judgedByToken(options, presence))
   const strangers = options.peers
     .list(state, config)
     .flatMap(({ connected, id, lastSeen }) => (connected || lastSeen !== null ? [] : [id]))
   const view: OutlookView = { self, config, members, state, handsOver: run.handsOver, strangers }
   const now = predictOutlookIfClosed(view)
-  if (now === null) return {}
+  // Another device may have a quorum with a storage that this one can't see, or can't see yet.
+  const isUnseen = config.voters.some(isStorageWitness) && options.storageWitness?.state !== "ok"
+  if (now === null || (isUnseen && LACKS_VOTERS.has(now.cause))) return {}
   const fromMs = now.cause === "command" ? whenOthersCarryOn(view, options) : null
   return {
     ifClosed: {

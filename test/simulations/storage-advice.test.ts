@@ -96,6 +96,15 @@ test("no outlook is given while a slow storage is being loaded", async () => {
   expect(laptop.status().ifClosed?.successors).toEqual([desk.member.id])
 })
 
+test("a device without the URL doesn't deny that the other one can continue", async () => {
+  const apart = await Apart.paired()
+  const { desk, laptop, storage } = apart
+  storage.isConfigured = (member) => member === desk.member
+  await apart.meet()
+  expect(laptop.status()).toMatchObject({ quorum: true, storageWitness: "not_configured" })
+  expect(laptop.status().ifClosed).toBeUndefined()
+})
+
 test("a device that joins while a voter is off is told to meet it", async () => {
   const apart = await Apart.paired()
   const { desk, home, laptop } = apart
