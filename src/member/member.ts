@@ -21,6 +21,7 @@ import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { MessageReceiver } from "./receive.ts"
 import type { StatusReport } from "./status.ts"
 import type { MemberStore } from "./store.ts"
+import type { Wake } from "./time/sleep.ts"
 import type { MemberContext, RunState, StorageWitnessLink } from "./types.ts"
 
 /**
@@ -270,7 +271,7 @@ export class Member {
    * After a sleep, nothing that this member knew before counts as current, neither the leader nor
    * what its refresh lock allows.
    */
-  sleepEnded(): void {
+  sleepEnded(wake: Wake): void {
     const { context, log, transport } = this.#parts
     const { runner, voting } = this.replicatedLog.parts
     log?.info("resumed from sleep, or the network changed")
@@ -278,7 +279,7 @@ export class Member {
     this.login.peerCheck.woke()
     this.membership.gracefulLeave.woke()
     voting.memberStays(context.self)
-    this.login.loginRunner.decide({ type: "resumed" })
+    this.login.loginRunner.decide({ type: "resumed", ...wake })
     runner.input({ type: "resumed" })
     this.#parts.storageWitness?.woke()
     transport.kick()

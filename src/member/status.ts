@@ -162,7 +162,7 @@ export function loginStage(
   const heldMs = planner.heldUntil(at)
   const resendAtMs = inDoubtResendAtMs(view, isThere, lastResort)
   const resendMs = resendAtMs === null ? null : at.wall + resendAtMs - at.now
-  const { lock } = planner.stateWithOwnDates(at)
+  const lock = planner.isSending ? null : planner.stateWithOwnDates(at).lock
   return {
     trouble: planner.trouble,
     wallMs: at.wall,

@@ -23,7 +23,7 @@ const NEXT_DEMAND_MS = 1_000
 
 interface OpenWait extends CallerWait {
   readonly demand: Demand
-  /** False if the caller forced the refresh or needs another target, and the token may be good. */
+  /** False if callers only want a newer token or another target's, and this one may be good. */
   readonly rejectsToken: boolean
   readonly isReminded: boolean
 }
@@ -43,10 +43,13 @@ export class WaitingCallers {
     if (!isDemandUnmet(demand, token)) return
     this.#dropEnded(token, nowMs)
     const key = keyOfTarget(demand.target ?? {})
-    const isRejection = !demand.force && demand.target === undefined
+    const { force, keepsToken = false, target } = demand
+    const open = this.#waits.get(key)
+    const rejectsToken =
+      open?.rejectsToken === true || (!force && !keepsToken && target === undefined)
     const answered = this.#answered.get(key)
     const beganMs = answered !== undefined && nowMs < answered.untilMs ? answered.sinceMs : nowMs
-    const { rejectsToken = isRejection, sinceMs = beganMs } = this.#waits.get(key) ?? {}
+    const sinceMs = open?.sinceMs ?? beganMs
     // A token that an API has rejected stays unusable after its caller has given up.
     const untilMs = rejectsToken ? Infinity : nowMs + FORGET_MS
     const isReminded = nowMs - sinceMs >= REMINDER_MS / 2

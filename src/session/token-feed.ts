@@ -45,7 +45,7 @@ export interface TokenCall extends GetTokenOptions {
   readonly timeoutMs: number
 }
 
-interface DemandOptions extends Partial<Pick<Demand, "force" | "isReminder">> {
+interface DemandOptions extends Partial<Pick<Demand, "force" | "isReminder" | "keepsToken">> {
   readonly target: TokenTarget | null
 }
 
@@ -141,10 +141,12 @@ export class TokenFeed {
     const own = { best, clock, force, canRecoverFrom, refreshesWithoutQuorum, seen, status, target }
     const wait = new TokenWait({ ...own, failFast, signal, timeoutMs })
     this.#waits.add(wait)
-    const stopReminding = this.#remind(() => this.demand(seen, { target, isReminder: true }))
+    const isRefused = seen !== null && isRejected(seen.accessToken, call.rejected)
+    const wanted = { target, ...(!isRefused && { keepsToken: true }) }
+    const stopReminding = this.#remind(() => this.demand(seen, { ...wanted, isReminder: true }))
     try {
       if (failFast === true) coordinator.hurry?.()
-      this.demand(seen, { target, force })
+      this.demand(seen, { ...wanted, force })
       return await wait.token
     } catch (error) {
       coordinator.gaveUp?.()

@@ -56,7 +56,10 @@ describe.each([500, 502, 503, 504])("after a 401 and a single %i from a proxy", 
     // The other devices still use their token.
     expect(cluster.status(1).stage).toBe("ready")
 
+    cluster.world.setRoute({ slowMs: 5_000 })
     await cluster.finish(cluster.at(0).takeOver(false))
+    await cluster.runFor(1_000)
+    expect(cluster.status(0).takeoverAdvised).toBeUndefined()
     await cluster.until("all have the next token", () => cluster.all("1.2"))
     expect(banner(cluster)).toMatchObject({ silent: true, title: "Ready" })
   })
@@ -70,6 +73,36 @@ describe.each([500, 502, 503, 504])("after a 401 and a single %i from a proxy", 
     await cluster.runFor(20_000)
     expect(cluster.status(0)).toMatchObject({ stage: "ready", generation: 1 })
     expect(cluster.status(0).takeoverAdvised).toBeUndefined()
+  })
+})
+
+describe("after a single 502 and no 401", () => {
+  async function failedOnce(cause: (cluster: Cluster) => unknown): Promise<Cluster> {
+    const cluster = await Cluster.loggedIn(HOURLY)
+    await cluster.runFor(10 * MINUTE)
+    cluster.world.server.setFaults({ outage: { status: 502 } })
+    cause(cluster)
+    await cluster.runFor(5_000)
+    cluster.world.server.setFaults({ outage: null })
+    return cluster
+  }
+
+  test.each<[string, (cluster: Cluster) => unknown]>([
+    ["a wish for a longer life", (cluster) => call(cluster, { minTtlMs: 55 * MINUTE })],
+    ["a removal", (cluster) => cluster.at(0).remove(cluster.member(2).id, false)],
+  ])("%s leaves the token usable", async (_, cause) => {
+    const cluster = await failedOnce(cause)
+    await cluster.runFor(5 * MINUTE)
+
+    expect(cluster.status(0)).toMatchObject({ stage: "ready", cause: "in_doubt" })
+  })
+
+  test("a 401 counts although a forced call came first", async () => {
+    const cluster = await failedOnce((one) => call(one, { mode: "force", timeoutMs: 3_000 }))
+    call(cluster, { ...rejecting(cluster), timeoutMs: 5_000 })
+    await cluster.runFor(5 * MINUTE)
+
+    expect(cluster.status(0).takeoverAdvised).toBe(true)
   })
 })
 

@@ -7,6 +7,16 @@ import { Cluster } from "../helpers/simulated-cluster.ts"
 const MINUTE = 60_000
 const DAY = 86_400_000
 
+test("a change of the network postpones nothing", async () => {
+  const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 300, real: false })
+  cluster.at(0).used()
+  await cluster.runFor(170_000)
+  cluster.at(0).resume()
+  await cluster.runFor(60_000)
+
+  expect(cluster.status(0).generation).toBe(2)
+})
+
 describe.each([false, true])("after a sleep (the monotonic clock counts it: %s)", (countsSleep) => {
   async function woken(sleptMs: number): Promise<Cluster> {
     const clocks = [{ skewMs: 0, drift: 0, countsSleep }]

@@ -42,6 +42,8 @@ export interface Demand extends TokenVersion {
   readonly force: boolean
   /** Absent for the login's first token. */
   readonly target?: TokenTarget | undefined
+  /** True if no API has rejected the current token, so that other callers can go on using it. */
+  readonly keepsToken?: boolean | undefined
   /** True if a caller that still waits repeats its demand. It isn't passed to other processes. */
   readonly isReminder?: boolean | undefined
 }

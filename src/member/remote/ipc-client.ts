@@ -5,6 +5,7 @@
  * starts itself.
  */
 
+import { omitUndefined } from "../../core/base/defined.ts"
 import { isQuorateError } from "../../core/base/errors.ts"
 import { expiryDateMs } from "../../core/base/expiry.ts"
 import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
@@ -90,8 +91,8 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     return this.#view.token
   }
 
-  demand({ epoch, force, generation, target }: Demand): void {
-    const named = target === undefined ? {} : { target }
+  demand({ epoch, force, generation, keepsToken, target }: Demand): void {
+    const named = omitUndefined({ keepsToken, target })
     this.#options.link.note({ type: "demand", epoch, generation, force, ...named })
     // A demand has no response. This request has one, and shows whether the primary process is
     // alive.

@@ -34,6 +34,11 @@ const patientStepAt = (nowMs: number, atMs: number): number =>
 /** Messages that were sent during a sleep may arrive up to this long after it, in ms. */
 const LATE_MESSAGES_MS = 5_000
 
+export interface Wake {
+  /** True if the system has reported a change, but the clocks show no sleep. */
+  readonly isOnlyNetwork: boolean
+}
+
 export class SleepDetector {
   /** The member's clock. Its timers check for a sleep before they fire. */
   readonly clock: Clock
@@ -42,7 +47,7 @@ export class SleepDetector {
    * they hardly ever wake the process.
    */
   readonly patientClock: Clock
-  readonly #slept: () => void
+  readonly #slept: (wake: Wake) => void
   /** When each timer takes its next step, on the monotonic clock. */
   readonly #steps = new Set<{ readonly atMs: number }>()
   #aheadMs: number
@@ -54,7 +59,7 @@ export class SleepDetector {
   #sleepEndedMs: number | null = null
 
   /** @param slept called at each sleep, before any later event is handled. */
-  constructor(clock: Clock, slept: () => void) {
+  constructor(clock: Clock, slept: (wake: Wake) => void) {
     this.#slept = slept
     this.#aheadMs = clock.uptimeMs() - clock.nowMs()
     this.clock = {
@@ -93,7 +98,7 @@ export class SleepDetector {
    */
   woke(): void {
     this.check()
-    if (!this.justWoke) this.#reportSleep()
+    if (!this.justWoke) this.#reportSleep({ isOnlyNetwork: true })
   }
 
   /** A timer that is overdue counts, because after a sleep a message may come before it fires. */
@@ -106,13 +111,13 @@ export class SleepDetector {
     )
     const slept = isLate || aheadMs - this.#aheadMs > SLEPT_MS
     this.#aheadMs = aheadMs
-    if (slept) this.#reportSleep()
+    if (slept) this.#reportSleep({ isOnlyNetwork: false })
   }
 
-  #reportSleep(): void {
+  #reportSleep(wake: Wake): void {
     this.#wokeAtMs = this.clock.uptimeMs()
     this.#sleepEndedMs = this.clock.nowMs()
-    this.#slept()
+    this.#slept(wake)
   }
 
   #timer(

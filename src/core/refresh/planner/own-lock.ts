@@ -132,6 +132,11 @@ export class OwnLock {
     this.#phase = entry.type === "result" ? { type: "working" } : { type: "reporting", entry }
   }
 
+  /** True while this member's request, or its outcome, is on its way. */
+  get isWorking(): boolean {
+    return this.#number !== null && this.#phase.type === "working"
+  }
+
   /** Returns the next step for the current refresh lock. The caller performs it at once. */
   next(lock: LockWithGiveUpTime | null, context: OwnContext, at: ClockReadings): OwnStep {
     if (lock === null || lock.number !== this.#number) return null

@@ -141,6 +141,7 @@ export type IpcNotice =
       readonly epoch: number
       readonly generation: number
       readonly force: boolean
+      readonly keepsToken?: boolean | undefined
       /** Only sent if the primary process's view names this target. */
       readonly target?: TokenTarget | undefined
     }
@@ -466,7 +467,13 @@ const networkSettings = shape<Partial<NetworkSettings>>(
 
 const CLIENT_FRAMES: FrameChecks<IpcClientFrame> = {
   hello: shape({ ...GREETING, challenge: proofBytes }),
-  demand: shape({ epoch: count, generation: count, force: flag, target: maybe(tokenTargetCheck) }),
+  demand: shape({
+    epoch: count,
+    generation: count,
+    force: flag,
+    keepsToken: maybe(flag),
+    target: maybe(tokenTargetCheck),
+  }),
   used: shape({ target: maybe(tokenTargetCheck) }),
   resume: nothing,
   settings: shape({ settings: networkSettings }),
