@@ -7,6 +7,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest"
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { endpoint } from "../../cluster/simulate/world/member.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
+import { Cluster } from "../helpers/simulated-cluster.ts"
 import { Apart } from "./storage-household.ts"
 
 async function idleDesk(): Promise<Apart> {
@@ -127,6 +128,41 @@ describe("a login", () => {
 
     expect(await home.getToken(desk)).toMatchObject({ epoch: 3 })
     expect(storage.counts.writes - writes).toBe(1)
+  })
+
+  test("opens no page if the storage turns out to be unreachable", async () => {
+    const apart = await idleDesk()
+    const { desk, home } = apart
+    const authorizes = vi.spyOn(home, "userAuthorizes")
+    failStorage(apart)
+
+    await expect(
+      home.finish(desk.application.session.login({ progress: () => {} })),
+    ).rejects.toMatchObject({
+      code: "NO_QUORUM",
+    })
+    expect(authorizes).not.toHaveBeenCalled()
+  })
+
+  test("keeps its tokens while it can't be confirmed, and follows the login that turns up", async () => {
+    const apart = await idleDesk()
+    const { desk, home, laptop, storage } = apart
+    const { server } = home.world
+    const minted = server.mint(home.nowMs)
+    const authorizes = vi.spyOn(home, "userAuthorizes").mockImplementation(() => {
+      failStorage(apart)
+      return minted
+    })
+    const login = desk.application.session.login({ progress: () => {} })
+    await home.runFor(1_500)
+    await home.logIn(laptop)
+    await home.runFor(2 * 60_000)
+    expect(authorizes).toHaveBeenCalledOnce()
+
+    storage.refusal = () => null
+
+    expect(await home.finish(login)).toMatchObject({ accessToken: minted.accessToken, epoch: 3 })
+    expect(server.isCurrent(minted.refreshToken)).toBe(true)
   })
 
   test("is answered within 30 s, however late its confirmation comes", async () => {
@@ -331,5 +367,24 @@ describe("a device that catches up", () => {
 
     while (desk.status().leader === null) await home.world.step()
     expect(desk.status()).toMatchObject({ generation: 2, quorum: true })
+  })
+
+  test("from a peer reports a quorum only with that peer's newest token", async () => {
+    const cluster = await Cluster.loggedIn()
+    const away = cluster.members.findIndex(({ id }) => id !== cluster.status(0).leader)
+    const other = (away + 1) % 3
+    cluster.member(away).crash()
+    for (const generation of [2, 3]) {
+      cluster.demand(other, true)
+      await cluster.until("it has refreshed", () => cluster.all(`1.${generation}`))
+    }
+    cluster.member(away).start()
+    const generations: unknown[] = []
+    cluster.at(away).subscribe((event) => {
+      if (event.type === "token") generations.push(event.token?.generation)
+    })
+
+    await cluster.until("it has a quorum", () => cluster.status(away).quorum)
+    expect(generations).toEqual([3])
   })
 })

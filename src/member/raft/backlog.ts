@@ -15,6 +15,8 @@ export class Backlog {
   readonly #gaveUp: () => void
   #applied: Index
   #expected: Index = 0
+  /** The index of a snapshot, until the leader has said whether entries follow it. */
+  #openSnapshot: Index | null = null
   #cancel: (() => void) | null = null
 
   /** @param gaveUp called when the expected entries haven't come in time. */
@@ -25,12 +27,25 @@ export class Backlog {
   }
 
   get isEmpty(): boolean {
-    return this.#applied >= this.#expected
+    return this.#applied >= this.#expected && this.#openSnapshot === null
   }
 
   /** The entries up to this index are about to be applied. */
   expect(index: Index): void {
     this.#expected = Math.max(this.#expected, index)
+  }
+
+  /** The leader has committed at least this far. */
+  leaderCommitted(index: Index): void {
+    this.expect(index)
+    if (index >= (this.#openSnapshot ?? Infinity)) this.#openSnapshot = null
+  }
+
+  /** @returns true if the leader has to be asked whether it has more than this snapshot. */
+  snapshotArrived(index: Index): boolean {
+    if (index <= this.#expected) return false
+    this.#openSnapshot = index
+    return true
   }
 
   /** The state has this index now. */
@@ -44,6 +59,7 @@ export class Backlog {
     this.#cancel ??= this.#clock.timer(this.#clock.nowMs() + PATIENCE_MS, () => {
       this.#cancel = null
       this.#expected = 0
+      this.#openSnapshot = null
       this.#gaveUp()
     })
   }

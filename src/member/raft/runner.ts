@@ -29,8 +29,8 @@ import { logRaft } from "../log.ts"
 
 export interface RaftRunnerHandlers {
   send(to: NodeId, message: RaftMessage): void
-  /** The leader has committed this far. Called before the entries that it has sent are applied. */
-  leaderCommitted(index: Index): void
+  /** The leader has sent this message. Called before anything in it is applied. */
+  heardLeader(message: RaftMessage): void
   /**
    * Returns the level of the log to which the write takes the disk, or undefined if the level
    * stays.
@@ -179,7 +179,8 @@ export class RaftRunner {
   #drain(): void {
     for (let input = this.#queue.shift(); input !== undefined; input = this.#queue.shift()) {
       const effects = this.#core.step(input, this.#clock.nowMs())
-      if (input.type === "message") this.#noteCommit(input.from, input.message)
+      if (input.type === "message" && input.from === this.status.leader)
+        this.#handlers.heardLeader(input.message)
       this.#perform(effects)
       this.#wakeAt = effects.nextWakeAt
       if (this.#queue.length === 0) this.#finishBatch()
@@ -188,11 +189,6 @@ export class RaftRunner {
     this.#cancelTimer()
     if (this.#wakeAt !== null)
       this.#cancelTimer = this.#clock.timer(this.#wakeAt, () => this.input({ type: "wake" }))
-  }
-
-  #noteCommit(from: NodeId, message: RaftMessage): void {
-    if (message.type === "append" && from === this.status.leader)
-      this.#handlers.leaderCommitted(message.commit)
   }
 
   #finishBatch(): void {
