@@ -34,7 +34,7 @@ export async function startBucket(tls?: { cert: string; key: string }): Promise<
       const { headers, method, url = "" } = request
       const fail = (status: number, code: string, message = ""): unknown =>
         response
-          .writeHead(status)
+          .writeHead(status, status === 503 ? { "Retry-After": "90" } : {})
           .end(`<Error><Code>${code}</Code><Message>${message}</Message></Error>`)
       bucket.methods.push(method)
       const refusal = bucket.refusals.shift()

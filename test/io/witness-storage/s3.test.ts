@@ -115,6 +115,12 @@ test("an object that is too large for a witness is named", async () => {
   })
 })
 
+test("the error of a bucket that is overloaded has its Retry-After", async () => {
+  const { refusals, url } = await startBucket()
+  refusals.push([503, "SlowDown"])
+  await expect(open(url).read()).rejects.toMatchObject({ retryAfterMs: 90_000 })
+})
+
 test("a write is repeated a few times after HTTP 429, but not after an unclear failure", async () => {
   const { methods, refusals, url } = await startBucket()
   const storage = withRateLimitRetries(open(url), never(), [1, 1])
