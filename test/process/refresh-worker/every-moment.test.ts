@@ -64,7 +64,7 @@ const TOKEN_MS = 30_000
 const MAIN = `
   import { openSession } from "quorate"
   const session = await openSession({ profile: process.env.QUORATE_PROFILE })
-  process.stdin.once("data", () => session.getToken({ mode: "force" }))
+  process.stdin.once("data", () => session.getToken({ mode: "force" })).once("end", process.exit)
 `
 const ENTRY = `
   import { runProgram } from "quorate/program"
@@ -127,7 +127,7 @@ async function startVictim({ build, ending, moment }: Case, profile: string) {
   // A shutdown meets the background member, where there is one.
   const isMember = build === "installed" && ending === "shutdown"
   const program = isMember
-    ? [join(source, "node_modules/quorate/dist/lib/entry.cjs"), "run"]
+    ? [join(source, "node_modules/quorate/dist/lib/entry.cjs"), "run", "--until-stdin-ends"]
     : [build === "bundled" ? join(built, "bundle.mjs") : join(source, "main.mjs")]
   const env = { ...process.env, ...MOMENTS[moment], ENDING: ending, QUORATE_PROFILE: profile }
   const preload = ["--import", join(import.meta.dirname, "ending.mjs")]
