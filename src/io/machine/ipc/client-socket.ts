@@ -163,6 +163,7 @@ class Link implements IpcLink {
   ) {
     this.#socket = socket
     this.#greeted = greeted
+    keepReadingAfterBrokenPipe(socket)
     const challenge = randomBytes(PROOF_BYTES)
     this.#isPrimary = (proof) =>
       secret === null || isValidChallengeResponse(secret, challenge, proof)
@@ -311,6 +312,17 @@ class Link implements IpcLink {
     }
     for (const request of this.#requests.values()) request.fail(primaryHasEnded())
   }
+}
+
+/**
+ * The primary process may respond and then close, as after the setup of a storage witness. If a
+ * write comes before the next read, Node would destroy the socket with that response unread. The
+ * socket still closes when the reads reach its end.
+ */
+function keepReadingAfterBrokenPipe(socket: Socket): void {
+  const write = socket._write.bind(socket)
+  socket._write = (chunk, encoding, done) =>
+    write(chunk, encoding, (error) => done(errorCodeOrNull(error) === "EPIPE" ? null : error))
 }
 
 function primaryHasEnded(): QuorateError {

@@ -243,6 +243,21 @@ test("an unexpected error of the primary process reaches the IPC client without 
   expect(String(error)).not.toContain("secret")
 })
 
+test("a response isn't lost if the client writes after the primary process has closed", async () => {
+  const { member, path, server } = await serveMember()
+  const link = await linkTo(path)
+  const run = member.run.bind(member)
+  // This runs after the response was sent, and before the client reads it.
+  const closeAndAsk = (): void => {
+    void server.close()
+    link.call({ type: "look" }, 1_000).catch(() => {})
+  }
+  member.run = (...given) => (setImmediate(closeAndAsk), run(...given))
+
+  await expect(link.call({ type: "logout" }, 60_000)).resolves.toBeDefined()
+  await vi.waitFor(() => expect(link.ended).toBe(true))
+})
+
 test("an IPC client's request that times out does not end the connection", async () => {
   const { path, member } = await serveMember()
   const link = await linkTo(path)
