@@ -135,6 +135,7 @@ async function full(): Promise<void> {
   // A browser, a store with three nodes or an editor fills the machine by itself.
   await tests(external, FULL, "--maxWorkers=1")
   if (isWhole) await script("npm run simulate -- --sequences 4")
+  if (isWhole) await script("npm run simulate -- --days 4")
   for (const search of isWhole ? SEARCHES : []) {
     await script(`npm run simulate -- ${search} --from ${randomInt(1, 2 ** 30)}`)
   }

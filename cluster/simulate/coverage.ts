@@ -24,6 +24,7 @@ export interface Coverage {
   readonly reached: Counts
   readonly exceptions: Counts
   readonly judged: Counts
+  readonly days: Counts
   /** How many stories used each level of the log. */
   readonly levels: Counts
   /** The longest time from the last fault until the cluster had recovered. */
@@ -45,6 +46,7 @@ export function noCoverage(): Coverage {
     reached: {},
     exceptions: {},
     judged: {},
+    days: {},
     levels: {},
     healedMs: 0,
   }
@@ -70,6 +72,7 @@ export function withReport(before: Coverage, report: SimulationReport): Coverage
     reached: sum(before.reached, report.reached),
     exceptions: sum(before.exceptions, report.exceptions),
     judged: sum(before.judged, report.judged),
+    days: sum(before.days, report.days),
     levels: sum(before.levels, { [report.level]: 1 }),
     healedMs: Math.max(before.healedMs, report.healedMs),
   }
@@ -99,6 +102,7 @@ export function coverageLines(coverage: Coverage): readonly string[] {
     `rules reached: ${list(reached)}`,
     `rules not reached: ${unreached(reached).join(", ") || "none"}`,
     `judged with the default options: ${list(coverage.judged) || "none"}`,
+    `judged call by call: ${list(coverage.days) || "none"}`,
     `levels of the log: ${list(levels)}`,
     `longest recovery: ${(healedMs / 1_000).toFixed(0)} s`,
     "exceptions used, with the invariants that they limit:",

@@ -51,6 +51,10 @@ test(
 
     expect(broken).toEqual([])
     expect(unreached(coverage.reached)).toEqual([])
+    // These stories are storms, but a user who logs in all the time would hide lost logins.
+    const { logins = Infinity, stories = 0 } = coverage.judged
+    expect(logins).toBeLessThan(8 * stories)
+    expect(coverage.days["days"]).toBe(stories)
     expect(coverage.counting).toBeGreaterThanOrEqual(60)
   },
 )

@@ -99,6 +99,11 @@ export interface Verdict {
 }
 
 const STEPS_PER_SEED = 16
+/** These get further chances, because little is owed while there is no login or no quorum. */
+const REPAIRS = {
+  onADevice: ["follows the advice", "follows the advice", "logs in", "comes home"],
+  forAll: ["the storage is back"],
+}
 /** Little can follow these, so only one seed in this many has them. */
 const PARTING = { steps: ["leaves", "removes the other"], every: 4 }
 
@@ -112,17 +117,15 @@ export async function liveSeededDay(seed: number): Promise<Verdict> {
     seed,
   }
   const mayPart = random() < 1 / PARTING.every
-  const acts = Object.keys({ ...ON_A_DEVICE, ...ONLY_IN_SEEDS }).filter(
+  const forAll = [...Object.keys(FOR_ALL), ...REPAIRS.forAll]
+  const acts = [...Object.keys({ ...ON_A_DEVICE, ...ONLY_IN_SEEDS }), ...REPAIRS.onADevice].filter(
     (act) => mayPart || !PARTING.steps.includes(act),
   )
   const day = await OrdinaryDay.begin(options)
   const steps: string[] = []
   while (steps.length < STEPS_PER_SEED && day.violation === null) {
     const { member } = pick(random, day.home.devices)
-    const step =
-      random() < 0.2
-        ? pick(random, Object.keys(FOR_ALL))
-        : `${nameOf(member)} ${pick(random, acts)}`
+    const step = random() < 0.2 ? pick(random, forAll) : `${nameOf(member)} ${pick(random, acts)}`
     steps.push(step)
     await takeStep(day, step)
     await day.home.runFor(pick(random, [0, 0, 300_000, HOUR_MS / 2]))

@@ -7,7 +7,7 @@ import { isQuorateError } from "../../../src/core/base/errors.ts"
 import { advise } from "../../../src/core/status/advice.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
 import type { LoginOptions } from "../../../src/session/types.ts"
-import { CallJudge, type Facts, PROGRESS_MS, SILENT_MS } from "../story/call-judge.ts"
+import { CallJudge, type Facts, SILENT_MS } from "../story/call-judge.ts"
 import { Hearing, nameOf } from "../story/hearing.ts"
 import { count, type Counts } from "../story/tally.ts"
 import { refreshTokenOf, type ServerHabits } from "../world/server.ts"
@@ -105,7 +105,7 @@ export class OrdinaryDay {
   async needToken(device: Device): Promise<string | null> {
     const { home } = this
     const name = nameOf(device.member)
-    const endMs = home.nowMs + PROGRESS_MS
+    const endMs = home.nowMs + this.#calls.progressMs()
     let excuse = this.#calls.excuse(name)
     let rejected: string | undefined
     count(this.#counts, "calls")

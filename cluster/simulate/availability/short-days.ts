@@ -70,12 +70,13 @@ export async function searchShortDays(search: Search): Promise<Readonly<Counts>>
   /** Returns the days that broke no rule. */
   const liveAll = async (days: readonly (readonly string[])[], hasEnd: boolean) => {
     const results = await Promise.all(
-      days.map(async (steps) => ({ steps, ...(await live({ server, steps, hasEnd })) })),
+      days.map(async (steps) => {
+        const { counts, situation, violation } = await live({ server, steps, hasEnd })
+        if (hasEnd) for (const [name, sum] of Object.entries(counts)) count(totals, name, sum)
+        if (violation !== null) failed(violation, steps)
+        return { situation, steps, violation }
+      }),
     )
-    for (const { counts, steps, violation } of results) {
-      if (hasEnd) for (const [name, sum] of Object.entries(counts)) count(totals, name, sum)
-      if (violation !== null) failed(violation, steps)
-    }
     return results.filter(({ violation }) => violation === null)
   }
 
@@ -90,13 +91,17 @@ export async function searchShortDays(search: Search): Promise<Readonly<Counts>>
     count(totals, "days", days.length)
     count(totals, "situations", novel.length)
     progress?.(length, totals)
-    days = novel.flatMap((steps) => stepsAfter(steps).map((step) => [...steps, step]))
+    days = novel.flatMap((steps) => stepsAfter(steps, server).map((step) => [...steps, step]))
   }
   return totals
 }
 
-/** The storage can't be back before it has failed. */
-function stepsAfter(steps: readonly string[]): readonly string[] {
+/**
+ * The storage can't be back before it has failed. No situation shows that m0 leads at first, so the
+ * two servers have opposite orders, and go on with opposite ones of two mirrored days.
+ */
+function stepsAfter(steps: readonly string[], server: ServerName): readonly string[] {
   const hasFailed = steps.includes("the storage fails")
-  return SHORT_DAY_STEPS.filter((step) => hasFailed || step !== "the storage is back")
+  const next = SHORT_DAY_STEPS.filter((step) => hasFailed || step !== "the storage is back")
+  return server === "one grant" ? next.toReversed() : next
 }

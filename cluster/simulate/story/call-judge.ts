@@ -14,7 +14,7 @@
 
 import type { Judge } from "./judge.ts"
 
-export const PROGRESS_MS = 60_000
+const PROGRESS_MS = 60_000
 export const SILENT_MS = 15_000
 /** How long a device with a quorum may take to commit a logout or the result of a refresh. */
 const COMMIT_MS = 25_000
@@ -23,7 +23,7 @@ const COMMIT_AFTER_OUTAGE_MS = 360_000
 /** After a failed request, the holder may wait until the access token has expired, and this long. */
 const RESEND_MS = 600_000
 /** After a resend, the next refresh waits until the failed request can't arrive any more. */
-const FAILED_REQUEST_MS = 180_000
+const FAILED_REQUEST_MS = 150_000
 
 /** The only reasons for which a running device with a quorum may get no token. */
 export type Excuse =
@@ -69,7 +69,8 @@ export class CallJudge {
   readonly #running = new Set<string>()
   readonly #sent = new Set<string>()
   #request: Request | null = null
-  #nextRefreshAtMs = 0
+  /** The last refresh token that was issued for a resend. */
+  #resent: string | null = null
   #logouts: readonly Logout[] = []
   readonly #loggedOut = new Set<object>()
   /** The logins that a device can't tell from those before its logout, by their refresh token. */
@@ -95,10 +96,7 @@ export class CallJudge {
       else this.#running.delete(device)
     }
     const [request, nowMs] = [this.#request, facts.nowMs()]
-    if (request?.hasFailed === false && nowMs >= this.#committedAtMs(request)) {
-      if (request.isResend) this.#nextRefreshAtMs = this.#committedAtMs(request) + FAILED_REQUEST_MS
-      this.#request = null
-    }
+    if (request?.hasFailed === false && nowMs >= this.#committedAtMs(request)) this.#request = null
     for (const logout of this.#logouts)
       if (nowMs >= this.#committedAtMs(logout)) this.#committed(logout)
   }
@@ -126,6 +124,7 @@ export class CallJudge {
 
   /** The server has issued `newest` for the last request, or has rejected that for good. */
   answered(newest: string): void {
+    if (this.#request?.isResend === true) this.#resent = newest
     this.#request &&= { ...this.#request, newest, hasFailed: false }
   }
 
@@ -145,13 +144,16 @@ export class CallJudge {
     const login = this.#judge.loginOf(working)
     if (this.#withheld.some(([on, first]) => on === device && this.#judge.loginOf(first) === login))
       return "the login has ended"
-    const nowMs = this.#facts.nowMs()
-    if (this.#request?.newest !== working)
-      return nowMs < this.#nextRefreshAtMs ? "the server failed" : null
-    const { atMs, device: holder, hasFailed, isResend } = this.#request
+    if (this.#request?.newest !== working) return null
+    const { atMs, device: holder, hasFailed } = this.#request
     if (!this.#facts.areConnected(device, holder)) return "the lock holder is off or cut off"
     const fromMs = Math.max(atMs + this.#facts.lifetimeMs, this.#caughtUpAtMs.get(holder) ?? 0)
-    return (hasFailed || isResend) && nowMs < fromMs + RESEND_MS ? "the server failed" : null
+    return hasFailed && this.#facts.nowMs() < fromMs + RESEND_MS ? "the server failed" : null
+  }
+
+  /** How long a device that is owed a token may take to get it. */
+  progressMs(): number {
+    return PROGRESS_MS + (this.#resent === this.#judge.working() ? FAILED_REQUEST_MS : 0)
   }
 
   /**
@@ -176,7 +178,7 @@ export class CallJudge {
     return isSilent ? `rule 6: the status of ${device} is silent while a caller waits` : null
   }
 
-  /** Rules 4 and 6. A device that was owed a token has asked for {@link PROGRESS_MS}. */
+  /** Rules 4 and 6. A device that was owed a token has asked for {@link progressMs}. */
   gaveUp(device: string, error: string): string {
     const rule = error === "LOGIN_REQUIRED" ? 6 : 4
     return `rule ${rule}: ${device} gets ${error}, although ${this.#judge.working()} works`
