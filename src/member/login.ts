@@ -9,7 +9,11 @@ import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts
 import type { LoginVerdict } from "../core/refresh/logout-record.ts"
 import { wasRemoved } from "../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
-import { previewTakeOver, type TakeOverPreview } from "../core/status/takeover-risk.ts"
+import {
+  previewTakeOver,
+  type TakeOverFacts,
+  type TakeOverPreview,
+} from "../core/status/takeover-risk.ts"
 import type { ClusterState, Epoch, Lineage, MemberId, TokenPair } from "../core/refresh/types.ts"
 import type { LoginTokens } from "../core/ports/commands.ts"
 import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
@@ -230,9 +234,9 @@ export class LoginCommands {
     return { parameters: [], ...refreshParameters, idempotencySecret: crypto.digest(signature) }
   }
 
-  previewTakeOver(quorum: boolean, hasPrevious: boolean): TakeOverPreview {
+  previewTakeOver(facts: TakeOverFacts): TakeOverPreview {
     if (this.#options.localLogout.verdict() !== "serve") return { type: "hopeless" }
-    return previewTakeOver(this.#stateMachine.planned(), this.#options.self, quorum, hasPrevious)
+    return previewTakeOver(this.#stateMachine.planned(), this.#options.self, facts)
   }
 
   /**

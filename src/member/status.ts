@@ -55,6 +55,8 @@ import type { RunState, StorageWitnessLink } from "./types.ts"
 export interface StatusReportOptions {
   readonly addressBook: AddressBook
   readonly clock: Clock
+  /** See `MemberOptions`. */
+  readonly handsOver: boolean
   readonly refreshPolicy: RefreshPolicy
   readonly peers: Peers
   readonly runner: RaftRunner
@@ -359,7 +361,8 @@ function unlessEmpty<T>(list: readonly T[]): readonly T[] | undefined {
 const LACKS_VOTERS: ReadonlySet<string | null> = new Set(["away", "no_quorum", "no_signal"])
 
 function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" | "irreplaceable"> {
-  const { clock, replicatedLog, run, runner, self, server, stateMachine, voting } = options
+  const { clock, handsOver, replicatedLog, run, runner, self } = options
+  const { server, stateMachine, voting } = options
   const { config, leader, term } = runner.status
   const state = stateMachine.planned()
   // Until this member has heard from a leader, what it knows about the others is older than its own
@@ -371,7 +374,7 @@ function outlook(options: StatusReportOptions): Pick<ClusterStatus, "ifClosed" |
   const strangers = options.peers
     .list(state, config)
     .flatMap(({ connected, id, lastSeen }) => (connected || lastSeen !== null ? [] : [id]))
-  const view: OutlookView = { self, config, members, state, handsOver: run.handsOver, strangers }
+  const view: OutlookView = { self, config, members, state, handsOver, strangers }
   const now = predictOutlookIfClosed(view)
   // Another device may have a quorum with a storage that this one can't see, or can't see yet.
   const isUnseen = config.voters.some(isStorageWitness) && options.storageWitness?.state !== "ok"

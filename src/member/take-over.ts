@@ -90,8 +90,8 @@ export class TakeOverCommand {
     const { loginRunner, previousTokens, rejoin } = this.#options
     const { commands, planner } = loginRunner
     const previous = planner.wasPreviousRejected ? null : previousTokens.untriedPrevious()
-    const knowsAll = isConfirmed && !rejoin.waitsForOthers
-    return { previous, risk: commands.previewTakeOver(knowsAll, previous !== null) }
+    const quorum = isConfirmed && !rejoin.waitsForOthers
+    return { previous, risk: commands.previewTakeOver({ quorum, hasPrevious: previous !== null }) }
   }
 }
 

@@ -128,7 +128,11 @@ export class TokenFeed {
   }
 
   /** Demands a token that is newer than `seen`, and waits for it. */
-  async next(seen: CurrentToken | null, call: TokenCall, force: boolean): Promise<CurrentToken> {
+  async next(
+    seen: CurrentToken | null,
+    call: TokenCall,
+    { force = false }: { readonly force?: boolean } = {},
+  ): Promise<CurrentToken> {
     const { failFast, signal, target, timeoutMs } = call
     const { clock, coordinator, canRecoverFrom = () => false } = this.#parts
     const { refreshesWithoutQuorum = () => false } = this.#parts

@@ -67,7 +67,7 @@ export class TokenRenewal {
 
   /** Nothing can be demanded without a version, so a new process first learns the current token. */
   async #firstToken(): Promise<CurrentToken | null> {
-    await this.#feed.next(null, { ...this.#call, target: null }, false)
+    await this.#feed.next(null, { ...this.#call, target: null })
     this.#feed.checkTarget(this.#call.target)
     this.#predatesCall = true
     return this.#feed.current(this.#call.target)
@@ -95,8 +95,8 @@ export class TokenRenewal {
       this.#force && (seen === null || refreshHoldRemainingMs(seen, "force", clock) === 0)
     const unusable = new UnusableTokens(seen, clock)
     if (!force) unusable.throwIfRetryIsTooEarly(coordinator)
-    let token = await this.#feed.next(seen, this.#inTime(), force)
-    while (unusable.includes(token)) token = await this.#feed.next(token, this.#inTime(), false)
+    let token = await this.#feed.next(seen, this.#inTime(), { force })
+    while (unusable.includes(token)) token = await this.#feed.next(token, this.#inTime())
     return token
   }
 

@@ -27,18 +27,20 @@ export type TakeOverPreview =
       readonly holder: MemberId | null
     }
 
+export interface TakeOverFacts {
+  readonly quorum: boolean
+  /** True if this member still has the previous pair, and its refresh token wasn't used. */
+  readonly hasPrevious?: boolean
+}
+
 /**
  * Returns the risk of a takeover. It depends on the replay policy, because with some policies a
  * second use of a refresh token can't get the login revoked.
- *
- * @param hasPrevious true if this member still has the previous pair, and its refresh token wasn't
- *   used.
  */
 export function previewTakeOver(
   state: ClusterState,
   self: MemberId,
-  quorum: boolean,
-  hasPrevious = false,
+  { hasPrevious = false, quorum }: TakeOverFacts,
 ): TakeOverPreview {
   const { pair, dead, lock, provider, spenders } = state
   if (pair === null) return { type: "hopeless" }

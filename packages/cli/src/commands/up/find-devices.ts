@@ -48,7 +48,7 @@ const PAUSE_MS = 1_500
 export async function findDevices(
   context: Context,
   ticket: Ticket | null,
-  isBackground = false,
+  { isBackground = false }: { readonly isBackground?: boolean } = {},
 ): Promise<void> {
   const { output, profile, signal } = context
   const { listen, reachedAt } = await readMemberAddresses(profile)

@@ -130,21 +130,22 @@ async function leaveOrLogOutNow(
 ): Promise<EndedLogin> {
   const status = session.status()
   agree(consequencesText(status) + programsLosingLogin(context.profile))
-  const ended = (left: boolean, revoked: boolean | null): EndedLogin => ({
-    left,
-    revoked,
+  const ended = (outcome: Partial<EndedLogin> = {}): EndedLogin => ({
+    left: false,
+    revoked: null,
+    ...outcome,
     epoch: session.status().epoch,
   })
-  if (status.cause === "removed") return ended(false, null)
+  if (status.cause === "removed") return ended()
   if (otherDevices(status).length === 0) {
     const { revoked } = await session.logout({ revoke: "own" })
     // The profile is deleted now, so quorate can't try again later.
     if (revoked === false && status.generation > 0) context.output.note(REVOCATION_FAILED)
-    return ended(false, revoked)
+    return ended({ revoked })
   }
   try {
     await session.leave()
-    return ended(true, null)
+    return ended({ left: true })
   } catch (error) {
     if (!isQuorateError(error)) throw error
     // The attempt may have shown that the others have left. That needs the user's consent anew.
@@ -160,7 +161,7 @@ async function leaveOrLogOutNow(
     context.output.note(
       `the other devices still list this one. Run \`quorate remove\` there (${error.message})`,
     )
-    return ended(false, null)
+    return ended()
   }
 }
 
@@ -178,7 +179,7 @@ function consequencesText(status: ClusterStatus): string {
     ])
   }
   return status.generation > 0 && status.cause !== "removed"
-    ? "No other device has this login: it is deleted here and revoked at the server, and you must log in again."
+    ? "No other device has this login: it is deleted here, and you must log in again. Unless it was imported, it is also revoked at the server."
     : "This device forgets its settings. It has no login."
 }
 
