@@ -42,9 +42,10 @@ export async function waitUntilRefreshEnds(
 ): Promise<void> {
   const fromMs = performance.now()
   let sendingAtMs = fromMs
-  while (existsSync(lockMarker) && performance.now() - fromMs < withinMs) {
+  while (existsSync(courierLock) && performance.now() - fromMs < withinMs) {
+    // A resend, or a request without the refresh lock, has no marker.
     if (!(await waitUntilLockIsFree(courierLock, 0))) sendingAtMs = performance.now()
-    if (performance.now() - sendingAtMs >= COMMIT_MS) return
+    else if (!existsSync(lockMarker) || performance.now() - sendingAtMs >= COMMIT_MS) return
     await pause(LOOK_MS)
   }
 }
