@@ -62,7 +62,9 @@ test("a window joins after a mistyped code, and React then draws both devices", 
   onTestFinished(() => void vi.unstubAllGlobals())
   const { code } = await inviter.invite({ code: true })
 
-  const alone = await closedLater(joinWith(await open(laptop), laptop, "typo"))
+  const first = await open(laptop)
+  const click = () => closedLater(joinWith(first, laptop, "typo"))
+  const [alone] = await Promise.all([click(), click()])
   const joined = await closedLater(joinWith(alone, laptop, code))
   const view = create(
     createElement(function Devices() {
@@ -72,7 +74,9 @@ test("a window joins after a mistyped code, and React then draws both devices", 
   )
   onTestFinished(() => view.unmount())
 
-  expect(showBanner.mock.calls).toEqual([expect.arrayContaining(["Ask for a new one."])])
+  expect(showBanner.mock.calls).toEqual([
+    expect.arrayContaining([expect.stringContaining("typing errors")]),
+  ])
   await vi.waitFor(() => expect(view.toJSON()).toBe("desk,laptop"))
 })
 

@@ -191,7 +191,7 @@ export const EN = {
     update_needed: "Update quorate on all your devices, and open each once.",
     holds_turn: "Try again in a moment.",
     last_device: "Open another device of this login.",
-    bad_ticket: "Ask for a new one.",
+    bad_ticket: "Check it for typing errors, or ask for a new one.",
     pairing_locked: "Wait ten minutes, or use a ticket.",
     has_login: "Keep using this login, or remove this device from it first.",
     old_login_pending: "Try again in a few minutes. If that fails, reset the login on this device.",

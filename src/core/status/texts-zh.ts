@@ -171,7 +171,7 @@ export const ZH_HANS: typeof EN = {
     update_needed: "请在所有设备上更新 quorate，并在每台设备上打开一次。",
     holds_turn: "请稍后重试。",
     last_device: "请打开使用此登录的另一台设备。",
-    bad_ticket: "请索取新的票据或代码。",
+    bad_ticket: "请检查是否输错，或索取新的票据或代码。",
     pairing_locked: "请等待十分钟，或使用票据。",
     has_login: "请继续使用此登录，或先将此设备从中移除。",
     old_login_pending: "请几分钟后重试。如果仍然失败，请重置此设备上的登录。",
