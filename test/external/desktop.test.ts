@@ -118,13 +118,22 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   expect(readdirSync(desktop.home).filter((name) => name.startsWith("quorate-desktop"))).toEqual([])
 })
 
-test("the panel sets up all three devices with one click", async () => {
+test("the panel sets up all three devices, and the last one continues after two are closed", async () => {
   const desktop = await start()
 
   await desktop.click(PANEL, "Set up all three for me")
 
   for (const name of NAMES) await desktop.shows(name, /Your 3 devices share one login/)
   expect(await desktop.text(PANEL)).not.toContain("Set up all three for me")
+
+  await desktop.shows(PANEL, /Crash the device that refreshed last/)
+  for (const name of ["Laptop", "Desktop"]) {
+    await desktop.click(PANEL, "Close", name)
+    await desktop.shows(PANEL, new RegExp(`${name} is closed`))
+  }
+  await desktop.shows("Studio", /^Studio\nRefreshing the login/m)
+  await desktop.shows("Studio", /^Logged in$[^]*^Studio\n.* refreshed last$/m)
+  await callApi(desktop, "Studio")
 })
 
 test.each([
