@@ -75,7 +75,7 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   await desktop.shows(last, /^Works until/m)
   await desktop.shows(last, /^Connecting/m)
   await desktop.click(last, "Call the API")
-  expect(await desktop.shows(last, /^Failed at .*\n(.*)/m)).toBe("The request timed out.")
+  await desktop.shows(last, /^Failed at .*\nThe request timed out/m)
   await desktop.click(last, "Log in on this device")
   await desktop.shows(last, /Some providers allow only one login/)
   await desktop.click(last, "Continue")
