@@ -19,7 +19,15 @@ export interface AccountOptions {
   readonly openBrowser: (url: string) => unknown
 }
 
-export type Task = "open" | "login" | "standby" | "invite" | "join" | "remove" | "logout"
+export type Task =
+  | "open"
+  | "login"
+  | "standby"
+  | "invite"
+  | "join"
+  | "remove"
+  | "logout"
+  | "takeover"
 
 export interface CallResult {
   readonly atMs: number
@@ -123,6 +131,8 @@ export class Account {
         return session.removeMember(value)
       case "logout":
         return session.logout({ revoke: true })
+      case "takeover":
+        return session.takeOver()
     }
   }
 

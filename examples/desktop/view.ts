@@ -22,6 +22,7 @@ export const ACTIONS = [
   "ask-remove",
   "standby",
   "ask-standby",
+  "takeover",
 ] as const
 export type Action = (typeof ACTIONS)[number]
 export type Tone = "good" | "busy" | "warning" | "bad" | "off"
@@ -127,6 +128,8 @@ function bannerOf({ status, task }: ViewInput): Card {
   if (status.stage === "relogin") return card("bad", stage.title, text, logIn)
   if (stage.button === "standby-login")
     return card("warning", stage.title, text, button("Log in on this device", "ask-standby"))
+  if (status.takeoverAdvised === true)
+    return card("warning", stage.title, text, button("Take over", "takeover"))
   if (!stage.silent || status.stopsAt !== undefined) {
     const advisesLogin = /\blog in\b/i.test(stage.action ?? "")
     return card("warning", stage.title, text, advisesLogin ? logIn : NO_BUTTON)
@@ -207,6 +210,7 @@ const WHILE_RUNNING: Readonly<Record<Exclude<Task, "open">, Dialog>> = {
   join: dialog(card("busy", "Joining…", "Keep the other device open."), "Cancel"),
   remove: dialog(card("busy", "Removing the device…"), ""),
   logout: dialog(card("busy", "Logging out…"), ""),
+  takeover: dialog(card("busy", "Taking over…"), ""),
 }
 
 function questionOf({ task, value }: Question, status: ClusterStatus): Dialog {

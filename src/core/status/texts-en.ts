@@ -23,7 +23,7 @@ export const EN = {
    * for the names of devices, and `{code}` for the cause itself.
    */
   details: {
-    starting: "it has just started",
+    starting: "this device is still catching up",
     never_logged_in: "nobody has logged in yet",
     logged_out: "you logged out, on this device or on another one",
     login_ended: "the server no longer accepts the login ({code})",
@@ -189,7 +189,7 @@ export const EN = {
     no_browser: "Start a browser, then log in again.",
     files: "Check the disk and the file permissions, then restart the application.",
     update_needed: "Update quorate on all your devices, and open each once.",
-    holds_turn: "Try again in a moment.",
+    holds_turn: "Try again in a moment. If the device that is refreshing is off, open it first.",
     last_device: "Open another device of this login.",
     bad_ticket: "Check it for typing errors, or ask for a new one.",
     pairing_locked: "Wait ten minutes, or use a ticket.",

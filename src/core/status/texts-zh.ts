@@ -19,7 +19,7 @@ export const ZH_HANS: typeof EN = {
     failed: "操作未成功",
   },
   details: {
-    starting: "刚刚启动",
+    starting: "此设备仍在同步最新状态",
     never_logged_in: "尚未有人登录",
     logged_out: "您已在此设备或另一台设备上退出登录",
     login_ended: "服务器不再接受此登录（{code}）",
@@ -169,7 +169,7 @@ export const ZH_HANS: typeof EN = {
     no_browser: "请启动浏览器，然后重新登录。",
     files: "请检查磁盘和写入权限，然后重新启动此应用。",
     update_needed: "请在所有设备上更新 quorate，并在每台设备上打开一次。",
-    holds_turn: "请稍后重试。",
+    holds_turn: "请稍后重试。如果正在续期的设备已关闭，请先打开它。",
     last_device: "请打开使用此登录的另一台设备。",
     bad_ticket: "请检查是否输错，或索取新的票据或代码。",
     pairing_locked: "请等待十分钟，或使用票据。",
