@@ -327,9 +327,11 @@ export class StatusReport {
     const { localLogout, loginRunner } = this.#options.login
     const { state } = this.#options.stateMachine
     const isLoggedOut = localLogout.verdict() !== "serve"
-    const pair = isLoggedOut ? null : (loginRunner.planner.uncommittedPair ?? state.pair)
-    const members = this.#knownMembers()
-    return pair === state.pair && members === state.members ? state : { ...state, members, pair }
+    const { uncommittedPair } = loginRunner.planner
+    const pair = isLoggedOut ? null : (uncommittedPair ?? state.pair)
+    // A newer pair settles the doubt about a refresh of the log's pair.
+    const lock = uncommittedPair !== null && state.lock?.doubt != null ? null : state.lock
+    return { ...state, lock, members: this.#knownMembers(), pair }
   }
 
   /**

@@ -2,6 +2,8 @@
 
 import { expect, test } from "vitest"
 
+import { takeStep } from "../../cluster/simulate/availability/day-steps.ts"
+import { OrdinaryDay } from "../../cluster/simulate/availability/ordinary-day.ts"
 import { reportShortDays } from "../../cluster/simulate/short-days-report.ts"
 
 test("any two steps keep the judge's rules", { tags: "long" }, async () => {
@@ -13,4 +15,19 @@ test("any two steps keep the judge's rules", { tags: "long" }, async () => {
   expect(lines).toContainEqual(
     expect.stringMatching(/up to 2 steps: .*days \d{3}.*situations \d{3}/),
   )
+})
+
+test("a device whose resend has worked without the storage doesn't ask for a login", async () => {
+  const habits = { hasOneGrant: false, revokesPrevious: true, revokesFamily: false }
+  const day = await OrdinaryDay.begin({ devices: 2, habits, seed: 1 })
+  const device = day.home.devices[0]!
+  const hours = ["two hours pass", "m0 needs a token", "two hours pass", "m0 needs a token"]
+
+  for (const step of ["m0 gets a 502 for a refresh", "the storage fails", ...hours])
+    await takeStep(day, step)
+
+  expect(day.around.lastSeenOn(device)).toMatchObject({ stage: "connecting", cause: "no_quorum" })
+  await takeStep(day, "the storage is back")
+  expect(await day.needToken(device)).not.toBeNull()
+  expect(day.violation).toBeNull()
 })
