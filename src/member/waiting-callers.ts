@@ -48,11 +48,12 @@ export class WaitingCallers {
     const rejectsToken =
       open?.rejectsToken === true || (!force && !keepsToken && target === undefined)
     const answered = this.#answered.get(key)
-    const beganMs = answered !== undefined && nowMs < answered.untilMs ? answered.sinceMs : nowMs
-    const sinceMs = open?.sinceMs ?? beganMs
+    const goesOn = answered !== undefined && nowMs < answered.untilMs
+    const sinceMs = open?.sinceMs ?? (goesOn ? answered.sinceMs : nowMs)
     // A token that an API has rejected stays unusable after its caller has given up.
     const untilMs = rejectsToken ? Infinity : nowMs + FORGET_MS
-    const isReminded = nowMs - sinceMs >= REMINDER_MS / 2
+    // After a newer token the reminders start again, so the next one would come too late.
+    const isReminded = goesOn || open?.isReminded === true || nowMs - sinceMs >= REMINDER_MS / 2
     this.#waits.set(key, { demand, isReminded, rejectsToken, sinceMs, untilMs })
   }
 

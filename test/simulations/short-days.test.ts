@@ -4,6 +4,7 @@ import { expect, test } from "vitest"
 
 import { takeStep } from "../../cluster/simulate/availability/day-steps.ts"
 import { OrdinaryDay } from "../../cluster/simulate/availability/ordinary-day.ts"
+import { liveShortDay } from "../../cluster/simulate/availability/short-days.ts"
 import { reportShortDays } from "../../cluster/simulate/short-days-report.ts"
 
 test("any two steps keep the judge's rules", { tags: "long" }, async () => {
@@ -30,4 +31,12 @@ test("a device whose resend has worked without the storage doesn't ask for a log
   await takeStep(day, "the storage is back")
   expect(await day.needToken(device)).not.toBeNull()
   expect(day.violation).toBeNull()
+})
+
+test("the status isn't silent for longer if a catch-up brings an expired token", async () => {
+  const steps = ["m0 has its token rejected", "m0 loses power with a new token", "two hours pass"]
+
+  const { violation } = await liveShortDay({ server: "several grants", steps, hasEnd: true })
+
+  expect(violation).toBeNull()
 })
