@@ -8,6 +8,7 @@
  */
 
 import type { AppEntry, Write } from "../../src/core/raft/types.ts"
+import { isBarrier } from "../../src/member/raft/views.ts"
 import { OwnLock } from "../../src/core/refresh/planner/own-lock.ts"
 import { NO_LOCK, type LogEntry } from "../../src/core/refresh/types.ts"
 import { type AppliedEntry, StateMachine } from "../../src/member/state/state-machine.ts"
@@ -161,6 +162,7 @@ export class Recorder {
       if (this.#replicas.get(at) !== own) return
       this.#last.set(at, raw.index)
       this.#flush(at)
+      if (isBarrier(applied.entry)) return
       this.#tell({ type: "applied", member: at, index: raw.index, id: raw.id, ...applied })
     })
   }
@@ -205,6 +207,8 @@ export class Recorder {
     if (this.#seen.has(id)) return
     this.#seen.add(id)
     const entry = decodeEntryWithoutSignature(data)
+    // A barrier has the form of a logout, but changes nothing.
+    if (isBarrier(entry)) return
     if (entry.type === "lock" && entry.consent) this.#stop("the user's consent")
     if (entry.type === "result" && entry.lock === null)
       this.#stop("existing tokens are encrypted again")
