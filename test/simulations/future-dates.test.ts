@@ -76,7 +76,7 @@ test("the local fallback doesn't wait for a date in the future", async () => {
   cluster.member(0).crashMachine()
   cluster.member(2).crashMachine()
 
-  cluster.demand(1)
+  cluster.at(1).used()
   await cluster.runFor(10 * MINUTE_MS)
 
   expect(cluster.heads()).toEqual(["2.2"])
