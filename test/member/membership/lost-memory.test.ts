@@ -278,7 +278,8 @@ test.each([false, true])(
   async (isRestarted) => {
     const cluster = await movedDisk(false, true)
     await cluster.runFor(20_000)
-    await expect(cluster.at(0).takeOver(false)).rejects.toMatchObject({ code: "NO_QUORUM" })
+    const consent = cluster.finish(cluster.at(0).takeOver(false))
+    await expect(consent).rejects.toMatchObject({ code: "NO_QUORUM" })
     await cluster.runFor(20_000)
     if (isRestarted) {
       cluster.member(0).crash()
@@ -288,7 +289,7 @@ test.each([false, true])(
     await cluster.runFor(300_000)
     expect(cluster.world.server.counts.posts).toBe(0)
     expect(cluster.status(0)).toMatchObject({ cause: "restored", restoredFrom: expect.any(Number) })
-    expect(await cluster.at(0).takeOver(true)).toMatchObject({ type: "risky" })
+    expect(await cluster.finish(cluster.at(0).takeOver(true))).toMatchObject({ type: "risky" })
 
     await cluster.finish(cluster.at(0).takeOver(false))
 
