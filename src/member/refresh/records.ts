@@ -8,6 +8,7 @@
  * because a program or another tool may go on using the login.
  */
 
+import { tryOrNull } from "../../core/base/errors.ts"
 import { isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { CauseCode } from "../../core/oauth/types.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
@@ -30,6 +31,7 @@ import {
   newestFirst,
   type ResultBuilder,
 } from "./result.ts"
+import type { RefreshSecret } from "../state/refresh-secret.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { CurrentEndpoint } from "../types.ts"
 
@@ -46,6 +48,8 @@ export class JournalCleanup {
   readonly #options: JournalCleanupOptions
   /** The revocations in progress, by the refresh token that the response has replaced. */
   readonly #revoking = new Map<Lineage, Promise<boolean>>()
+  /** The refresh token that a logout in progress revokes by itself. */
+  #revoked: RefreshSecret | null = null
 
   constructor(options: JournalCleanupOptions) {
     this.#options = options
@@ -80,19 +84,28 @@ export class JournalCleanup {
   }
 
   /**
-   * Cleans up after a committed logout at once, for a command that may exit next.
+   * Runs a logout that revokes the current pair, and cleans up at once, for a command that may exit
+   * next. The logout may have overtaken the result of this member's last refresh.
    *
-   * @returns false if the server didn't confirm the revocation of a response's tokens.
+   * @returns true if the server has confirmed each revocation.
    */
-  async revokeLateResponses(): Promise<boolean> {
-    if (this.#options.stateMachine.state.pair === null) this.forgetHistory()
-    return (await Promise.all(this.#revoking.values())).every(Boolean)
+  async revokeWith(revokeLogin: () => Promise<boolean>): Promise<boolean> {
+    const { stateMachine } = this.#options
+    const { pair } = stateMachine.state
+    if (pair !== null) this.#revoked = tryOrNull(() => stateMachine.refreshSecret(pair))
+    try {
+      const isOver = await revokeLogin()
+      if (stateMachine.state.pair === null) this.forgetHistory()
+      return (await Promise.all(this.#revoking.values())).every(Boolean) && isOver
+    } finally {
+      this.#revoked = null
+    }
   }
 
   #revoke(answer: RecordedAnswer): void {
     const { parent } = answer.key
     if (this.#revoking.has(parent)) return
-    const revocation = revokeUnused(answer, this.#options)
+    const revocation = revokeUnused(answer, this.#revoked, this.#options)
     this.#revoking.set(
       parent,
       revocation.finally(() => this.#revoking.delete(parent)),
@@ -104,10 +117,12 @@ export class JournalCleanup {
  * Revokes the tokens of a late response. The response is kept until the server has confirmed this,
  * and each clean-up tries it again.
  *
+ * @param revoked needs no second revocation, and has the client's key if the login has one.
  * @returns true if the response has no tokens that may still be valid.
  */
 async function revokeUnused(
   { key, exchange }: RecordedAnswer,
+  revoked: RefreshSecret | null,
   { worker, endpoint: current, send }: JournalCleanupOptions,
 ): Promise<boolean> {
   const endpoint = current()
@@ -115,7 +130,8 @@ async function revokeUnused(
   try {
     const outcome = await endpoint.interpret(exchange)
     const minted = outcome.type === "granted" ? outcome.tokens.refreshToken : null
-    const request = minted === null ? null : await endpoint.revoke(minted)
+    const isNew = minted !== null && minted !== revoked?.refreshToken
+    const request = isNew ? await endpoint.revoke(minted, revoked?.refreshParameters) : null
     const answer =
       request === null
         ? null
