@@ -34,6 +34,7 @@ export const OWN_CAUSES = {
   spent_elsewhere: ["spent_elsewhere"],
   holder_away: ["holder_away"],
   slow_answer: ["slow_answer"],
+  token_pending: ["token_pending"],
   no_full_member: ["no_full_member"],
   earlier_request: ["earlier_request"],
   idle: ["idle"],

@@ -169,7 +169,7 @@ export function deriveStage(view: StageView): DerivedStage {
   if (isBadNews(derived)) return { ...derived, untilMs: changingAt(Infinity) }
   if (wallMs < silentMs) return { ...derived, untilMs: changingAt(silentMs) }
   const isSending = state.lock !== null && view.reachable(state.lock.holder)
-  const cause = derived.cause ?? (isSending ? "slow_answer" : null)
+  const cause = derived.cause ?? (isSending ? "slow_answer" : "token_pending")
   return { stage: "connecting", cause, untilMs: changingAt(Infinity) }
 }
 

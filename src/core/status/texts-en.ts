@@ -41,6 +41,7 @@ export const EN = {
     holder_away:
       "a device that can't be reached has begun a refresh, and may have the only valid token",
     slow_answer: "the server has not responded yet",
+    token_pending: "the new token is not there yet",
     no_full_member: "no device that may refresh can be reached",
     earlier_request: "an earlier request may still be in progress, so the next one has to wait",
     idle: "the token expired while idle, and will be refreshed when it is next needed",

@@ -36,6 +36,7 @@ export const ZH_HANS: typeof EN = {
     spent_elsewhere: "另一台设备已刷新，但无法连接",
     holder_away: "有一台无法连接的设备已开始刷新，唯一有效的令牌可能在它那里",
     slow_answer: "服务器尚未应答",
+    token_pending: "尚未取得新令牌",
     no_full_member: "没有可连接的设备有权刷新",
     earlier_request: "先前的请求可能仍在途中，下一次请求正在等待",
     idle: "已过期且未使用，下次使用时会刷新",
