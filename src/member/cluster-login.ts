@@ -97,6 +97,7 @@ export class ClusterLogin {
    */
   async awaitLogout(): Promise<void> {
     const { views } = this.#options.replicatedLog.parts
+    if (this.localLogout.isPending) await views.retryStorage()
     await views.tryUntil(() => !this.localLogout.isPending, LOGOUT_MS)
   }
 

@@ -17,6 +17,7 @@ import {
   tokenFor,
 } from "../core/ports/coordinator.ts"
 import { REMINDER_MS } from "../member/waiting-callers.ts"
+import { demandLogin } from "./demand-login.ts"
 import { raceWithAbort } from "./keep-alive.ts"
 import type { SessionDependencies } from "./session.ts"
 import { targetRefused, targetUnknown } from "./token-errors.ts"
@@ -122,7 +123,7 @@ export class TokenFeed {
   demand(seen: TokenVersion | null, { force = false, target, ...rest }: DemandOptions): void {
     const { coordinator } = this.#parts
     const epoch = seen?.epoch ?? coordinator.token()?.epoch
-    if (epoch === undefined) return
+    if (epoch === undefined) return demandLogin(coordinator)
     const generation = seen?.generation ?? 0
     coordinator.demand({ epoch, generation, force, target: target ?? undefined, ...rest })
   }

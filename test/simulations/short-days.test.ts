@@ -40,3 +40,24 @@ test("the status isn't silent for longer if a catch-up brings an expired token",
 
   expect(violation).toBeNull()
 })
+
+test.each([
+  [
+    "a device without a login finds the other's when the storage is back",
+    "m0 logs out, m1 logs in, m0 quits, the storage fails, m0 needs a token, the storage is back",
+  ],
+  [
+    "a device without a login needs no new one when the storage is back",
+    "m0 logs out, m1 logs in, m0 quits, the storage fails, m0 needs a token, the storage is back, m0 ensures a login",
+  ],
+  [
+    "a revocation after an outage of the storage names the other device's newer login",
+    "m1 logs in, the storage fails, m0 takes over if that is safe, two hours pass, the storage is back, m0 logs out and revokes",
+  ],
+])("%s", async (_, day) => {
+  const steps = day.split(", ")
+
+  const { violation } = await liveShortDay({ server: "several grants", steps, hasEnd: true })
+
+  expect(violation).toBeNull()
+})

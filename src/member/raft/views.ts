@@ -99,6 +99,12 @@ export class LogViews {
     return this.tryUntil(() => isApplied, leftMs)
   }
 
+  /** A storage witness whose last call has failed may be back. Waits briefly for the next read. */
+  async retryStorage(): Promise<void> {
+    const { expectsQuorum, storageWitness } = this.#options
+    if (storageWitness?.isResponding === false && !expectsQuorum()) await storageWitness.look()
+  }
+
   /** Waits until the condition holds, but only while a quorum is expected. */
   async tryUntil(holds: () => boolean, withinMs: number): Promise<boolean> {
     const { expectsQuorum, proposals } = this.#options

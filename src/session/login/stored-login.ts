@@ -4,6 +4,7 @@ import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/statu
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
+import { demandLogin } from "../demand-login.ts"
 import { quorumNotFound, timedOut } from "../token-errors.ts"
 import { waitUntil } from "../wait-for-status.ts"
 
@@ -35,6 +36,7 @@ export async function hasStoredLogin(
     (hasLogin(status) && (!wasRejected || status.ifClosed !== undefined)) ||
     isCutOff(status)
 
+  if (coordinator.token() === null) demandLogin(coordinator)
   await waitUntil(coordinator, signal, OWN_LOG_MS, (status) => !isApplyingOwnLog(status))
   await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
   if (coordinator.status().stage === "relogin" && coordinator.catchUp !== undefined) {
