@@ -48,9 +48,11 @@ test(
   { tags: "long" },
   async () => {
     const { broken, coverage } = await simulated(60, false, 101)
+    // Only about one seed in 200 reaches the verdict `needs-lock`.
+    const rare = await runSeed(8_400_013)
 
-    expect(broken).toEqual([])
-    expect(unreached(coverage.reached)).toEqual([])
+    expect([...broken, ...rare.violations]).toEqual([])
+    expect(unreached({ ...coverage.reached, ...rare.reached })).toEqual([])
     // These stories are storms, but a user who logs in all the time would hide lost logins.
     const { logins = Infinity, stories = 0 } = coverage.judged
     expect(logins).toBeLessThan(8 * stories)

@@ -423,9 +423,11 @@ describe("while a caller waits to replace a valid token", () => {
       stage: "refreshing",
       untilMs: SINCE + 14_000,
     })
-    expect(stage(state(LOGIN), waiting(14_000))).toBe("connecting")
+    expect(stage(state(LOGIN), waiting(14_000))).toBe("connecting token_pending")
     expect(stage(locked, waiting(14_000))).toBe("connecting slow_answer")
-    expect(stage(locked, waiting(14_000, { reachable: () => false }))).toBe("connecting")
+    expect(stage(locked, waiting(14_000, { reachable: () => false }))).toBe(
+      "connecting token_pending",
+    )
     expect(stage(state(LOGIN), waiting(0, { quorum: false }))).toBe("connecting no_quorum")
   })
 
