@@ -161,10 +161,15 @@ test.each(["its profile", "its home folder, with the notes about the profile,"])
 
     expect((await one.run("token", "--force", "--timeout", "5")).code).not.toBe(0)
     const [phone = [], desk = []] = others
-    expect((await one.json("recover", "--yes", ...phone)).value).toMatchObject({ recovered: true })
-    expect((await one.json("token", "--force", ...phone)).value).toMatchObject({ generation: 3 })
+    // If the leader's last entry has reached only the desk, the phone sends the user there.
+    const onPhone = (await one.json("recover", "--yes", ...phone)).value
+    const isDeskAhead = JSON.stringify(onPhone).includes("has newer data")
+    const [best, other] = isDeskAhead ? [desk, phone] : [phone, desk]
+    const recovery = isDeskAhead ? (await one.json("recover", "--yes", ...desk)).value : onPhone
+    expect(recovery).toMatchObject({ recovered: true })
+    expect((await one.json("token", "--force", ...best)).value).toMatchObject({ generation: 3 })
     await expect
-      .poll(async () => (await one.json("token", ...desk)).value)
+      .poll(async () => (await one.json("token", ...other)).value)
       .toMatchObject({ generation: 3 })
     expect(one.server.counters()).toMatchObject({ posts: 2, ...UNHARMED })
   },
