@@ -7,7 +7,7 @@
  * because the simulator runs this file too.
  */
 
-import { isQuorateError, deviceRemovedError } from "../core/base/errors.ts"
+import { isQuorateError, deviceRemovedError, tryOrNull } from "../core/base/errors.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { Log } from "../core/ports/log.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
@@ -212,6 +212,9 @@ export class Member {
   /** This member was removed from the cluster. */
   removed(): void {
     this.#stopUnits()
+    // No snapshot follows, and a response in the journal keeps the profile from joining again. This
+    // comes first, because the search for final results also applies uncommitted entries.
+    tryOrNull(() => this.login.loginRunner.journalCleanup.forgetHistory())
     void this.login.finalResults.start(() => Promise.resolve())
     this.login.loginRunner.end(deviceRemovedError())
   }

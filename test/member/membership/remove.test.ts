@@ -21,6 +21,22 @@ test("after a removal the other members have a new pair that the removed member 
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 1, sentTwice: 0 })
 })
 
+// A profile whose journal has a response may not join again.
+test("a member that is removed just after its refresh keeps no response that the log has", async () => {
+  const cluster = await Cluster.loggedIn()
+  const removed = await cluster.admit(0)
+  await cluster.until("it has the token", () => cluster.all("1.1"))
+  const responses = () => cluster.member(removed).disk.openJournal().answered().length
+  cluster.demand(removed, true)
+  await cluster.until("it has refreshed", () => cluster.heads()[removed] === "1.2")
+  expect(responses()).toBe(1)
+
+  await cluster.finish(cluster.at(0).remove(cluster.member(removed).id, false))
+  await cluster.runFor(60_000)
+
+  expect([cluster.status(removed).cause, responses()]).toEqual(["removed", 0])
+})
+
 // A counterexample from the model. After the removal a new refresh lock began at once, and the
 // strict server revoked the login because the removed member had already used the token.
 test("after the removal of a holder that may have sent the token, no other member sends it without need", async () => {

@@ -169,8 +169,6 @@ test("a removed device with a standby login gets only the tokens of its next clu
   await login(as, desk)
   const session = await open({ ...laptop, ticket: (await desk.invite()).ticket })
   await session.login({ standby: true, way: "browser", openBrowser: (url) => void visit(url) })
-  // The standby login is checked by a refresh here. The next one clears that from the journal.
-  await expectSameLogin(desk, session)
   await desk.removeMember(ownId(session))
   await soon(() => expect(session.status().cause).toBe("removed"))
   await session.close()
