@@ -255,13 +255,16 @@ export class StatusReport {
 
   /** Everything that the stage depends on. */
   stageInput(): StageInput {
-    const { membership, refreshPolicy, replicatedLog, run, self } = this.#options
+    const { login, membership, refreshPolicy, replicatedLog, run, self } = this.#options
     const { fallback, lastResort } = refreshPolicy
     const { peers, runner, stateMachine } = this.#options
     const { rejoin, trust } = membership
     const { term } = runner.status
     const hasAppliedTerm =
       term > 0 && replicatedLog.appliedTerm === term && replicatedLog.parts.backlog.isEmpty
+    // Until the log has the user's logout, an election can bring no login that this device serves.
+    const isLoggingOut = !login.localLogout.isOrdered && !replicatedLog.isStarting
+    const isCurrent = hasAppliedTerm || isLoggingOut
     const policy = stateMachine.state.provider?.settings.replayPolicy
     const view = this.#view()
     return {
@@ -270,7 +273,7 @@ export class StatusReport {
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum(),
       failoverLeftMs: replicatedLog.failoverLeftMs,
-      caughtUp: hasAppliedTerm && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
+      caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
       isDiskFull: run.isDiskFull,

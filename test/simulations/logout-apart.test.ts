@@ -47,3 +47,20 @@ test("a logout during an outage of the storage reaches it afterwards", async () 
   expect(await apart.getsToken(desk)).toBe(false)
   expect(desk.status().cause).toBe("logged_out")
 })
+
+test("a device shows its own logout throughout, also during the election that commits it", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop, storage } = apart
+  storage.callMs = 500
+  await apart.open(desk)
+  await apart.visits(laptop)
+  const stages = new Set<string>()
+
+  const logout = desk.application.session.logout()
+  await home.runUntil(() => desk.status().stage === "relogin", home.nowMs + 1_000)
+  await home.runUntil(() => (stages.add(desk.status().stage), false), home.nowMs + 60_000)
+  await logout
+
+  expect(desk.status()).toMatchObject({ cause: "logged_out", epoch: 2 })
+  expect([...stages]).toEqual(["relogin"])
+})
