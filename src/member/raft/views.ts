@@ -32,7 +32,7 @@ export interface LogViewsOptions {
 }
 
 /** No login has epoch 0, so every release commits this entry, and none changes its state. */
-const BARRIER: LogEntry = { type: "logout", epoch: 0 }
+export const BARRIER: LogEntry = { type: "logout", epoch: 0 }
 
 /** How long a confirmation may delay work that can do without it, in ms. */
 const OPTIONAL_MS = 10_000

@@ -9,9 +9,9 @@
 
 import type { Watchdog } from "../../core/ports/refresh-worker.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
-import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
-import { type MemberId, NO_LOCK } from "../../core/refresh/types.ts"
+import type { MemberId } from "../../core/refresh/types.ts"
 import type { Proposals } from "../raft/proposals.ts"
+import { BARRIER } from "../raft/views.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 
 export interface LockWatchOptions {
@@ -30,7 +30,9 @@ export class LockWatch {
   #unknown: number
   /** How many of those are followed by a committed entry. */
   #decided = 0
-  /** The lock proposals that haven't ended, by name, with the value of `#unknown` at their start. */
+  /**
+   * The lock proposals that haven't ended, by name, with the value of `#unknown` at their start.
+   */
   readonly #proposing = new Map<string, number>()
   #awaitsBarrier = false
 
@@ -83,14 +85,11 @@ export class LockWatch {
     this.#decided = Math.max(this.#decided, count)
   }
 
-  /** Commits an entry that has no effect in any release: a report that names no lock. */
   async #commitBarrier(): Promise<void> {
-    const { proposals, self } = this.#options
-    const report = { type: "unspent", cause: UNUSED_LOCK_CAUSE } as const
     this.#awaitsBarrier = true
     const before = this.#unknown
     try {
-      await proposals.submit({ type: "report", lock: NO_LOCK, holder: self, report })
+      await this.#options.proposals.submit(BARRIER)
       this.#decide(before)
       this.update(false)
     } catch {
