@@ -249,7 +249,7 @@ async function told(
   if (readerMs.length > 0)
     print(`  nobody comes: whoever reads the profile has it, ${spread(readerMs)}`)
   print(
-    `  ${refreshes} refreshes, ${posts} POSTs, ${tokensSentTwice} tokens spent twice, ${familiesRevoked} logins revoked, ${account.families.length - 1} logins anew`,
+    `  ${refreshes} refreshes, ${posts} POSTs, ${tokensSentTwice} tokens spent twice, ${familiesRevoked} logins revoked, ${account.families.length - 1} new logins`,
   )
   for (const violation of history.violations) print(`  VIOLATION ${violation}`)
   return history.violations.length === 0 && survived === killed

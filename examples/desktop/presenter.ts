@@ -1,4 +1,6 @@
-/** Connects an account to a window: turns the window's actions into tasks, and states into views. */
+/**
+ * Connects an account to a window: turns the window's actions into tasks, and states into views.
+ */
 
 import type { ClusterStatus } from "quorate"
 

@@ -1,4 +1,6 @@
-/** Takes the picture of `npm run desktop`: three paired windows during a refresh. Needs ImageMagick. */
+/**
+ * Takes the picture of `npm run desktop`: three paired windows during a refresh. Needs ImageMagick.
+ */
 
 import { join } from "node:path"
 
@@ -30,7 +32,9 @@ export async function takeDesktop(directory: string): Promise<void> {
   }
 }
 
-/** The display has no window manager: replace its black background, and give the windows shadows. */
+/**
+ * The display has no window manager: replace its black background, and give the windows shadows.
+ */
 const FRAMED = [
   ["-alpha", "set", "-fill", "none", "-draw", "color 0,0 floodfill", "-trim", "+repage"],
   ["(", "+clone", "-background", "#10131a", "-shadow", "35x8+0+4", ")", "+swap"],

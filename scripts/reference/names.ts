@@ -38,7 +38,9 @@ const FOREIGN: ReadonlySet<string> = new Set([
   "quorate_records",
 ])
 
-/** `TIMEOUT`, `NO_QUORUM`, `no_quorum` or `minTtlMs`. A plain word can't be told from other text. */
+/**
+ * `TIMEOUT`, `NO_QUORUM`, `no_quorum` or `minTtlMs`. A plain word can't be told from other text.
+ */
 const NAME = /^(?:[A-Z]{5,}|[A-Za-z][A-Za-z\d]*(?:_[A-Za-z\d]+)+|[a-z]+(?:[A-Z][a-z\d]*)+)$/
 const SOURCES = "{src,packages/*/src,cluster/simulate,cluster/authorization-server}/**/*.{ts,json}"
 const COMMENT = /^\s*(?:\/\*[^]*?\*\/|\/\/.*)|\s\/\/ .*/gm

@@ -96,7 +96,9 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
   })
 }
 
-/** Makes the calls that may start a refresh or wait for a peer take effect when the network runs. */
+/**
+ * Makes the calls that may start a refresh or wait for a peer take effect when the network runs.
+ */
 function afterNetworkStart(
   member: Member,
   direct: Coordinator & Required<Pick<Coordinator, "catchUp" | "confirmState" | "hurry">>,

@@ -37,7 +37,9 @@ export class NetworkStart {
     this.#endedAtMs = this.#clock.nowMs()
   }
 
-  /** Runs `work` when the start has ended, in the order of the calls. At once if none is pending. */
+  /**
+   * Runs `work` when the start has ended, in the order of the calls. At once if none is pending.
+   */
   after<T>(work: () => Promise<T>): Promise<T> {
     return this.#pending === null ? work() : this.#pending.then(work)
   }

@@ -1,7 +1,7 @@
 /**
  * The member's `state.db`, with one rule for a failed write, whoever made it: the member stops
- * (`Member.stop`). After a full disk it saves the blobs that wait here as soon as there is room, and
- * then has the profile opened again.
+ * (`Member.stop`). After a full disk it saves the blobs that wait here as soon as there is room,
+ * and then has the profile opened again.
  */
 
 import { type QuorateError, tryOrNull } from "../core/base/errors.ts"

@@ -1,7 +1,7 @@
 /**
  * The command `take-over`: tells the user the risk, and passes their consent on to the planner. The
- * consent covers what the last preview has shown. Without a preview, it covers the refresh lock that
- * this member knew at the call.
+ * consent covers what the last preview has shown. Without a preview, it covers the refresh lock
+ * that this member knew at the call.
  */
 
 import { QuorateError, quote } from "../core/base/errors.ts"
@@ -55,7 +55,9 @@ export class TakeOverCommand {
     return risk
   }
 
-  /** @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the user hasn't seen. */
+  /**
+   * @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the user hasn't seen.
+   */
   async consent(): Promise<TakeOverPreview> {
     const { loginRunner, rejoin, self, views } = this.#options
     const before = views.applied

@@ -154,7 +154,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const options = given as LoginOptions
     if (login === null) checkLoginOptions(options)
     if (options.standby) return keepAliveDuring(this.#logInStandby(options, login))
-    const token = options.ifNeeded === true ? await this.#tokenAtHand(options) : null
+    const token = options.ifNeeded === true ? await this.#tokenWithoutLogin(options) : null
     const { accessToken, refreshToken } = login?.tokens ?? {}
     if (token !== null) {
       // The session may have taken these very tokens in an earlier call.
@@ -228,7 +228,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
    * Returns the current token, or null if the user has to log in. When the server has revoked a
    * login, its last access token may still be valid for a while. That doesn't count as a login.
    */
-  async #tokenAtHand({ signal }: LoginOptions): Promise<Token | null> {
+  async #tokenWithoutLogin({ signal }: LoginOptions): Promise<Token | null> {
     const { coordinator, invite } = this.#parts
     try {
       await this.getToken({ signal })

@@ -284,8 +284,8 @@ export interface Session {
    * @throws QuorateError `INVALID_OPTIONS` if the storage is unsuitable or denies access;
    *   `STORE_UNREACHABLE`; `ALREADY_INITIALIZED` if the witness is at another URL; `UPDATE_NEEDED`,
    *   which lists the outdated devices; `DECLINED` if this isn't a full member; `NO_QUORUM` if the
-   *   minute isn't enough. The URL then stays saved, and the setup continues; `CLOSED` if the call was
-   *   replaced; the signal's reason.
+   *   minute isn't enough. The URL then stays saved, and the setup continues; `CLOSED` if the call
+   *   was replaced; the signal's reason.
    */
   setWitnessStorage(
     url: string,

@@ -40,8 +40,8 @@ export async function waitUntil(
 }
 
 /**
- * True once the member has caught up with its cluster after its start, or knows that it was removed.
- * That may have been hours ago, so a command that depends on the state has it confirmed.
+ * True once the member has caught up with its cluster after its start, or knows that it was
+ * removed. That may have been hours ago, so a command that depends on the state has it confirmed.
  */
 export function isReady({ cause, leader }: Pick<ClusterStatus, "cause" | "leader">): boolean {
   return cause === "removed" || (leader !== null && cause !== "starting")

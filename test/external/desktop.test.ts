@@ -1,4 +1,6 @@
-/** `npm run desktop`, with real windows, mouse and keyboard. It installs Slint from the registry. */
+/**
+ * `npm run desktop`, with real windows, mouse and keyboard. It installs Slint from the registry.
+ */
 
 import { execFile } from "node:child_process"
 import { globSync, readdirSync, readFileSync, writeFileSync } from "node:fs"

@@ -281,7 +281,7 @@ export class Follower {
     }
     const label =
       named.type === "remove"
-        ? `the user removes m${named.member} for good`
+        ? `the user removes m${named.member} permanently`
         : `late, there commits ${words(named)}`
     const states = this.#ways.after([label], (_, from) => takes(from))
     // Note the index before the step, because the step may fold the entry at once if no member

@@ -21,7 +21,7 @@ export function userSteps(moment: Moment, index: number): void {
   moment.state.members.forEach((_, other) => {
     const voters = moment.bounds.voters & ~removed & ~(1 << other)
     if (other === index || has(removed, other) || voters === 0) return
-    moment.addLimitedStep("remove", `the user removes m${other} for good`, (to) => {
+    moment.addLimitedStep("remove", `the user removes m${other} permanently`, (to) => {
       moment.commit(to, { type: "remove", member: other })
     })
   })

@@ -73,7 +73,7 @@ const PAGES_WITH_COMMANDS = PAGES.filter((path) => examplesOf(path).length > 0)
 /** Ends an example that hangs. One that installs the package can take minutes on a busy machine. */
 const EXAMPLE_MS = 240_000
 
-/** The run's caches of compiled code. Without them each command would compile itself anew. */
+/** The run's caches of compiled code. Without them each command would compile itself again. */
 const CACHES = {
   NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"],
   XDG_CACHE_HOME: process.env["XDG_CACHE_HOME"],

@@ -46,7 +46,7 @@ export function setup(): (() => Promise<void>) | undefined {
   const above = realpathSync.native(process.platform === "darwin" ? "/tmp" : tmpdir())
   const temporary = mkdtempSync(join(above, RUN_PREFIX))
   for (const name of Object.keys(process.env)) if (NOT_PASSED.test(name)) delete process.env[name]
-  // With a cache in each home, the command would compile its code anew in each test.
+  // With a cache in each home, the command would compile its code again in each test.
   const cache = { XDG_CACHE_HOME: join(temporary, "cache") }
   Object.assign(process.env, { ...AT_HOME, ...cache, [VARIABLE]: temporary })
   useOwnHome()

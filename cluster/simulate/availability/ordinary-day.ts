@@ -148,7 +148,9 @@ export class OrdinaryDay {
     }
   }
 
-  /** The API rejects the device's token. @returns that token, or null if it had none that worked. */
+  /**
+   * The API rejects the device's token. @returns that token, or null if it had none that worked.
+   */
   async rejectToken(device: Device): Promise<string | null> {
     const token = await this.needToken(device)
     if (token !== null) this.home.world.server.rejectAccessToken(token)
@@ -282,12 +284,12 @@ export class OrdinaryDay {
     if (describeStage(status).action === null) return
     const judge = this.#calls.adviceTaken(nameOf(device.member))
     const { steps } = advise(status)
-    // A banner offers "log in, or open the other device", and the login is at hand.
-    const isLoginAtHand = steps.some((step) => step.type === "log-in" && !step.needsQuorum)
+    // A banner offers "log in, or open the other device", and a login is quicker.
+    const canLogInNow = steps.some((step) => step.type === "log-in" && !step.needsQuorum)
     for (const { type } of steps) {
       if (type === "log-in") await this.logIn(device)
       else if (type === "fix-storage") await this.around.setStorage(true)
-      else if (type === "open" || (type === "open-holder" && !isLoginAtHand))
+      else if (type === "open" || (type === "open-holder" && !canLogInNow))
         for (const other of this.home.devices) await this.around.switchOn(other)
       else continue
       count(this.#counts, "advice taken")

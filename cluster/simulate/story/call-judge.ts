@@ -20,7 +20,9 @@ export const SILENT_MS = 15_000
 const COMMIT_MS = 25_000
 /** The same if its quorum has returned while it ran. It may be in a backoff of five minutes. */
 const COMMIT_AFTER_OUTAGE_MS = 360_000
-/** After a failed request, the holder may wait until the access token has expired, and this long. */
+/**
+ * After a failed request, the holder may wait until the access token has expired, and this long.
+ */
 const RESEND_MS = 600_000
 /** After a resend, the next refresh waits until the failed request can't arrive any more. */
 const FAILED_REQUEST_MS = 150_000
@@ -50,7 +52,9 @@ interface Uncommitted {
 }
 
 interface Request extends Uncommitted {
-  /** The newest refresh token after the request. It is the one that was sent if the request failed. */
+  /**
+   * The newest refresh token after the request. It is the one that was sent if the request failed.
+   */
   readonly newest: string
   readonly hasFailed: boolean
   readonly isResend: boolean
@@ -122,7 +126,7 @@ export class CallJudge {
     return `rule 5: ${device} refreshes a login whose logout has had a quorum`
   }
 
-  /** The server has issued `newest` for the last request, or has rejected that for good. */
+  /** The server has issued `newest` for the last request, or has permanently rejected it. */
   answered(newest: string): void {
     if (this.#request?.isResend === true) this.#resent = newest
     this.#request &&= { ...this.#request, newest, hasFailed: false }
@@ -199,7 +203,9 @@ export class CallJudge {
       if (logout.device !== device) this.#withheld.push([logout.device, refreshToken])
   }
 
-  /** Rule 5. `outcome` is the refresh token of the login that the command returned, or its error. */
+  /**
+   * Rule 5. `outcome` is the refresh token of the login that the command returned, or its error.
+   */
   loginEnded(device: string, authorized: string | null, outcome: string): string | null {
     if (outcome !== authorized) {
       if (!this.#facts.hasQuorum(device)) return null

@@ -47,7 +47,9 @@ export function isResent(count: SendCount): boolean {
   return count.type === "unknown" || count.requests > 1
 }
 
-/** Returns the count to report if the journal doesn't match the log's. The log accepts it as newer. */
+/**
+ * Returns the count to report if the journal doesn't match the log's. The log accepts it as newer.
+ */
 export function disputing(logged: SendCount): SendCount {
   if (logged.type === "unknown") return { type: "disputed", requests: 2 }
   return isResent(logged)

@@ -309,7 +309,9 @@ function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): DerivedSta
   return stageNow(isEnded ? "relogin" : "connecting", cause)
 }
 
-/** Only a member that is up to date, and reaches all that may have a newer pair, advises a takeover. */
+/**
+ * Only a member that is up to date, and reaches all that may have a newer pair, advises a takeover.
+ */
 function stageInDoubt(view: StageView, doubt: InDoubtRefresh, endsMs: number): DerivedStage {
   const derived = stageWhileWaiting(view, doubtCause(doubt), endsMs)
   const { caughtUp, quorum, reachable, state, takeoverFromMs, wallMs } = view

@@ -36,8 +36,8 @@ export function fetchWith(
       response = await sendWithToken(copy(), init, token, response)
     }
     const replace = async (used: TokenToSend, refused: Response): Promise<TokenToSend | null> => {
-      // The token is replaced even if the request can't be repeated, so that the next request is not
-      // rejected as well. The caller gets the 401.
+      // The token is replaced even if the request can't be repeated, so that the next request is
+      // not rejected as well. The caller gets the 401.
       const next = await rejected.replace(used.accessToken, wait).catch((error: unknown) => {
         if (canRepeat) throw withResponse(error, refused)
         return used

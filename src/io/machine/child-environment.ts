@@ -5,7 +5,8 @@
 
 /**
  * The variables that a background process gets. They say which certificates to trust and where the
- * keychain is, and Windows needs some of them. None of them can contain a secret, code or a command.
+ * keychain is, and Windows needs some of them. None of them can contain a secret, code or a
+ * command.
  */
 const KEPT_VARIABLES = [
   "SSL_CERT_FILE",

@@ -48,12 +48,13 @@ const INHIBIT = [
 const RETRY_MS = { min: 1_000, max: 60_000 }
 
 /**
- * True if the system leaves a member time to hand over before a sleep. Linux does so through logind.
- * Without logind it is a server or a container, which is shut down rather than put to sleep.
+ * True if the system leaves a member time to hand over before a sleep. Linux does so through
+ * logind. Without logind it is a server or a container, which is shut down rather than put to
+ * sleep.
  *
  * NetworkManager disconnects as soon as logind announces the sleep (`do_sleep_wake` in its
- * `nm-manager.c`). macOS and Windows don't wait for an application's `suspend()`, and a Linux inside
- * Windows sleeps together with it. A hand-over is tried there too, but may come too late.
+ * `nm-manager.c`). macOS and Windows don't wait for an application's `suspend()`, and a Linux
+ * inside Windows sleeps together with it. A hand-over is tried there too, but may come too late.
  */
 export function leavesTimeBeforeSleep(): boolean {
   const isCutFirst = tryOrNull(() => existsSync(NETWORK_MANAGER)) === true

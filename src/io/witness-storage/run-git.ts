@@ -35,7 +35,9 @@ const OUTPUT_BYTES_MAX = 2 * OBJECT_BYTES_MAX
 
 export const GIT_TIMEOUT = "git didn't finish in time"
 
-/** An AppImage's launcher names the application's own libraries, which don't fit the system's git. */
+/**
+ * An AppImage's launcher names the application's own libraries, which don't fit the system's git.
+ */
 function withoutBundledLibraries({
   APPDIR,
   LD_LIBRARY_PATH,

@@ -2,9 +2,9 @@
  * Opens a profile, either as its primary process or as an IPC client of that process. Decides what
  * to load, and when.
  *
- * `primary.ts` is imported late, because it brings the schemas (zod) and all parts of a member. Most
- * processes of a profile are IPC clients, often commands that run for 200 ms, and never need it.
- * The successors of a primary process load it in advance. If they loaded it after the primary's
+ * `primary.ts` is imported late, because it brings the schemas (zod) and all parts of a member.
+ * Most processes of a profile are IPC clients, often commands that run for 200 ms, and never need
+ * it. The successors of a primary process load it in advance. If they loaded it after the primary's
  * death, that would take ten times as long as everything else in a takeover.
  */
 

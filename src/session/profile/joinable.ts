@@ -92,8 +92,8 @@ function pendingWork(profile: Profile): string | null {
 }
 
 /**
- * The journal also keeps failures, and the last response of a server that doesn't rotate. A response
- * that can't be read counts as a new token.
+ * The journal also keeps failures, and the last response of a server that doesn't rotate. A
+ * response that can't be read counts as a new token.
  */
 function hasNewRefreshToken({ directory, identity, record }: Profile): boolean {
   const isHarmlessResponse = (key: AttemptKey, sealed: Uint8Array): boolean => {

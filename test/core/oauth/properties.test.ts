@@ -173,7 +173,7 @@ test("the refresh token of a nested object is not taken for the response's", () 
 })
 
 test("a long broken JSON text is searched in linear time", () => {
-  // If the search began anew at each quotation mark, it would begin half a million times, read up
+  // If the search began again at each quotation mark, it would begin half a million times, read up
   // to a million characters each time, and the test would time out.
   expect(salvageFields('\\"'.repeat(500_000))).toEqual({})
 })

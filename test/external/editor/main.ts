@@ -140,7 +140,7 @@ await show(async ({ claim, profile: home, server }) => {
     const { token } = await first.shows()
     claim("a person logs in by a code, and another extension has the token", token !== "")
     claim(
-      "a window is loaded anew in a refresh: it has the answer",
+      "a window is reloaded in a refresh: it has the answer",
       await endIn(first, () => first.reload()),
     )
     const kill = (pid: number): unknown => process.kill(pid, "SIGKILL")

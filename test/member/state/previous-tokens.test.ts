@@ -371,7 +371,7 @@ test("a pair under keys that a removed member knows is encrypted again with the 
   await cluster.until("they refreshed", () => cluster.heads()[0] === "1.2")
 
   liar.says(asIs, cluster.state(0).pair)
-  await cluster.until("it is sealed anew", () => cluster.heads()[0] === "1.4")
+  await cluster.until("it is encrypted again", () => cluster.heads()[0] === "1.4")
 
   const { keys, pair } = cluster.state(0)
   expect([keys.at(-1)?.number, pair?.accessBox.key, pair?.refreshBox.key]).toEqual([2, 2, 2])

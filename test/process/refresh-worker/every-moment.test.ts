@@ -88,7 +88,9 @@ beforeAll(() => {
 interface Devices {
   /** The profile of the device whose process is ended. */
   readonly victim: string
-  /** Returns the session of the other device. With git it starts after the victim's last process. */
+  /**
+   * Returns the session of the other device. With git it starts after the victim's last process.
+   */
   readonly other: () => Promise<Session>
   readonly repository: string
 }
@@ -122,7 +124,9 @@ async function devicesOf({ cluster }: Case, as: AuthorizationServer): Promise<De
   return { victim, repository, other }
 }
 
-/** Starts the process that is ended. @returns when it is ready, with the function that refreshes. */
+/**
+ * Starts the process that is ended. @returns when it is ready, with the function that refreshes.
+ */
 async function startVictim({ build, ending, moment }: Case, profile: string) {
   // A shutdown meets the background member, where there is one.
   const isMember = build === "installed" && ending === "shutdown"
@@ -203,8 +207,8 @@ for (const one of CASES) {
       const { accessToken } = await session.getToken({ mode: "force", timeoutMs })
       const headers = { authorization: `Bearer ${accessToken}` }
       expect((await fetch(as.userinfoEndpoint, { headers })).status).toBe(200)
-      // The first call may have got the ended refresh's token. This one needs the lock in any case, and
-      // nothing on the victim's device can help any more.
+      // The first call may have got the ended refresh's token. This one needs the lock in any case,
+      // and nothing on the victim's device can help any more.
       await untilUnused(victim)
       await session.getToken({ mode: "force", timeoutMs: TOKEN_MS })
       expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })

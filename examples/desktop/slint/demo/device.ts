@@ -1,4 +1,6 @@
-/** One device of the demo: a process of the application, which can be crashed, closed and reopened. */
+/**
+ * One device of the demo: a process of the application, which can be crashed, closed and reopened.
+ */
 
 import { type ChildProcess, fork } from "node:child_process"
 import { EventEmitter, on, once } from "node:events"
@@ -70,7 +72,9 @@ export class Device extends EventEmitter<{ change: [AccountState | null] }> {
     await once(app, "exit")
   }
 
-  /** Starts a task as its button does. @returns the state after it, or null if the application ends. */
+  /**
+   * Starts a task as its button does. @returns the state after it, or null if the application ends.
+   */
   run(task: Task, value = ""): Promise<AccountState | null> {
     this.#app?.send({ task, value } satisfies ToApp, () => {})
     let hasBegun = false

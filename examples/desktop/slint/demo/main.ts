@@ -1,6 +1,7 @@
 /**
  * `npm run desktop`: starts the test authorization server, three windows of the application, and a
- * panel that crashes, closes and reopens them. Closing the panel ends the demo and deletes its files.
+ * panel that crashes, closes and reopens them. Closing the panel ends the demo and deletes its
+ * files.
  */
 
 import { mkdtempSync } from "node:fs"

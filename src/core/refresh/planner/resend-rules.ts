@@ -61,7 +61,9 @@ const LONGEST_PAUSE_MS = 3_600_000
  */
 const HOLDER_SILENT_MS = 15_000
 
-/** A refresh lock that is held, and when its newest request was given up, if that wasn't the first. */
+/**
+ * A refresh lock that is held, and when its newest request was given up, if that wasn't the first.
+ */
 export type LockWithGiveUpTime = RefreshLock & { readonly givenUpMs?: number | undefined }
 
 /**

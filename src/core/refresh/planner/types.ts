@@ -98,7 +98,9 @@ export type PlannerInput =
    * rejected it, the token of `previous` is sent instead. See `PreviousTokens`.
    */
   | { readonly type: "consent"; readonly previous?: TokenPair | null }
-  /** The machine has slept, or only its network has changed. Earlier messages may be out of date. */
+  /**
+   * The machine has slept, or only its network has changed. Earlier messages may be out of date.
+   */
   | { readonly type: "resumed"; readonly isOnlyNetwork?: boolean }
   /** The journal contains pairs that the log may not have. */
   | { readonly type: "found-pairs"; readonly results: readonly ResultEntry[] }

@@ -1,6 +1,6 @@
 /**
- * Keeps the pairs that this member has received but the log may not have yet. `pair-in-use.ts` decides
- * which of them callers get while no leader can be reached.
+ * Keeps the pairs that this member has received but the log may not have yet. `pair-in-use.ts`
+ * decides which of them callers get while no leader can be reached.
  */
 
 import {

@@ -108,8 +108,8 @@ type CommandCall<C extends CommandName> = C extends CommandName
   : never
 
 /**
- * The calls that are not commands of the cluster, each with the {@link LEVEL} in which it was added.
- * `look` only asks for a response, which brings the newest view.
+ * The calls that are not commands of the cluster, each with the {@link LEVEL} in which it was
+ * added. `look` only asks for a response, which brings the newest view.
  */
 const PLAIN_CALLS = { look: 0, suspend: 0, "catch-up": 10, confirm: 10 } as const
 

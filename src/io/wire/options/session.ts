@@ -100,9 +100,10 @@ export interface SessionOptions extends UserPromptOptions {
   readonly provider?: ProviderOptions | undefined
   /**
    * A ticket or code from `invite` on another device. The profile joins that cluster if it can, as
-   * with `joinCluster`. `openSession` then also waits up to 10 s for the login, and up to 30 s until
-   * a storage witness votes. A profile in use ignores the ticket or code that it joined with, and
-   * any ticket of its own cluster. For another it throws `ALREADY_INITIALIZED`, and stays as it is.
+   * with `joinCluster`. `openSession` then also waits up to 10 s for the login, and up to 30 s
+   * until a storage witness votes. A profile in use ignores the ticket or code that it joined with,
+   * and any ticket of its own cluster. For another it throws `ALREADY_INITIALIZED`, and stays as it
+   * is.
    *
    * @defaultValue none, as with an empty string
    */

@@ -153,7 +153,7 @@ describe("the choice of voters", () => {
     ["a voter that closes keeps its vote if only a command stays", "abc", "a< b? c-", "abc"],
     ["voters that all close at the same moment keep their votes", "abc", "a< b< c<", "abc"],
     ["of two voters that both close, one keeps its vote", "ab", "a< b<", "ab a"],
-    ["a voter that leaves for good gives its vote even to a command", "a", "a<< b?", "a ab b"],
+    ["a voter that leaves permanently gives its vote even to a command", "a", "a<< b?", "a ab b"],
     ["a removed voter gives its vote even to a command", "a", "a! b? c-", "a ab b"],
     ["of three voters the one that stays gets the only vote", "abc", "a< b c-", "abc ab b"],
     ["a voter that closes keeps its vote if the other device is away", "a", "a< b-", "a"],

@@ -29,7 +29,9 @@ import { otherDevices } from "#plugin/devices"
 
 /** How long to look, in ms. This is long enough to type the command on the other device. */
 const LOOKING_MS = 30_000
-/** The background process looks for longer, because the other device's search takes time to start. */
+/**
+ * The background process looks for longer, because the other device's search takes time to start.
+ */
 const BACKGROUND_MS = LOOKING_MS + 10_000
 /**
  * The pause between two searches, in ms. The member needs a moment to try the addresses that were

@@ -148,7 +148,7 @@ async function leaveOrLogOutNow(
     return ended({ left: true })
   } catch (error) {
     if (!isQuorateError(error)) throw error
-    // The attempt may have shown that the others have left. That needs the user's consent anew.
+    // The attempt may have shown that the others have left. The user has to consent again.
     if (error.code === "LAST_VOTER" && otherDevices(session.status()).length === 0)
       return leaveOrLogOutNow(session, context, force, agree)
     if (!force)
