@@ -11,6 +11,11 @@ import { isSameStage, isStatusNews } from "../core/status/compare.ts"
 import { BAD_NEWS_AFTER_MS, isBadNews } from "../core/status/bad-news.ts"
 
 const WORKING: ReadonlySet<string> = new Set(["ok", "pending"])
+/**
+ * A change without an event of its own is looked for after this time, in ms. Each message of a
+ * refresh may be such a change, and a look after each one would delay the token.
+ */
+const LOOK_AFTER_MS = 50
 
 interface StatusSource {
   readonly clock: Clock
@@ -53,7 +58,7 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     if (!this.isHeard && !this.#isClosed) {
       this.#announced = this.#read()
       this.#hasAnnounced = false
-      this.#unwatch = coordinator.watchStatus?.(() => this.#lookIn(0))
+      this.#unwatch = coordinator.watchStatus?.(() => this.#lookIn(LOOK_AFTER_MS))
     }
     const unsubscribe = super.subscribe(listener)
     if (this.#announced !== null) this.#lookLater(this.#announced)
@@ -65,7 +70,7 @@ export class StatusFeed extends Announcer<ClusterStatus> {
 
   /** Call this with each event of the coordinator. */
   notify(event: CoordinatorEvent): void {
-    if (event.type !== "status") return this.#lookIn(0)
+    if (event.type !== "status") return this.#lookIn(LOOK_AFTER_MS)
     const status = this.#read(event.status)
     if (!this.isHeard) return
     if (!this.#hasAnnounced || isStatusNews(this.#announced, status)) this.#announce(status)
@@ -93,7 +98,7 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     this.#badNewsSinceMs = null
   }
 
-  /** One look covers everything that happens until then, and delays no caller's token. */
+  /** One look covers everything that happens until then. */
   #lookIn(ms: number): void {
     const { clock } = this.#source
     const atMs = clock.nowMs() + ms
