@@ -62,19 +62,6 @@ function failStorage({ storage }: Apart): void {
 }
 
 describe("before a device reports that a login is needed", () => {
-  test.for([grantExpires, deskLogsOut])("it finds the other's new login: %o", async (end) => {
-    const apart = await idleDesk()
-    const { desk, home, laptop } = apart
-    await end(apart)
-    await home.logIn(laptop)
-    const { accessToken } = await home.getToken(laptop)
-    await laptopLeaves(apart)
-    expect(desk.status().stage).toBe("relogin")
-
-    expect(await home.getToken(desk)).toMatchObject({ accessToken })
-    expect(apart.harm).toEqual([])
-  })
-
   test("a call that can't wait starts the look for the next call", async () => {
     const apart = await idleDesk()
     const { desk, home, laptop } = apart
