@@ -26,6 +26,7 @@ import {
 import { encodeExchange } from "../../src/io/wire/exchange-bytes.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
 import { encodeFrame, FrameDecoder, framePackedBytes } from "../../src/io/wire/frame.ts"
+import { decodeLogoutRecord, encodeLogoutRecord } from "../../src/io/wire/logout-record.ts"
 import { type MembersFile, parseMembers, printMembers } from "../../src/io/wire/members.ts"
 import {
   decodeMessage,
@@ -110,6 +111,11 @@ export const SHARED: Readonly<Record<string, Format>> = {
     (value: MembersFile) => Buffer.from(printMembers(value)),
   ),
   "fleet record": format(decodeFleetRecord, encodeFleetRecord),
+  "logout record": format((bytes) => {
+    const record = decodeLogoutRecord(bytes)
+    if (record === null) throw new Error("not a logout record")
+    return record
+  }, encodeLogoutRecord),
 }
 
 /** A log, or a part of it, from one member. */

@@ -400,4 +400,10 @@ export const SAMPLES: Readonly<Record<string, readonly unknown[]>> = {
   ],
   "members file": [FOUNDERS],
   "fleet record": [RECORD, { ...RECORD, runId: null, claim: null }],
+  "logout record": [3, Infinity].map((withheld) => ({
+    ends: { incarnation: 0, upTo: 2 },
+    withholds: { incarnation: 1_000_000_000_007, upTo: withheld },
+    revokes: true,
+    copies: { logout: 2, withheld },
+  })),
 }
