@@ -11,6 +11,8 @@ const LINES_MAX = 4
 const SEARCHED = { lines: 100, lineLength: 1_000 }
 const RATE_LIMIT = /(?:error:|HTTP) 429/
 const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
+/** git's advice after this line would push the file's name out of the error. */
+const LOCK_FILE = /Unable to create '([^']{1,500}\.lock)': File exists/
 /** What only the host says, however git or ssh pass it on. */
 const FROM_HOST = /^(?:remote:|ERROR:)/m
 /** The first match counts. */
@@ -68,6 +70,11 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
     .slice(-SEARCHED.lines)
   const text = lines.map((line) => line.slice(0, SEARCHED.lineLength)).join("\n")
   if (RATE_LIMIT.test(text)) return new RateLimitError(storageWords(lines, secrets))
+  const lockFile = LOCK_FILE.exec(text)?.[1]
+  if (lockFile !== undefined) {
+    const advice = "if this lasts, a crash has left a lock in the repository: delete"
+    return new StorageError("unavailable", storageWords([advice, lockFile], secrets))
+  }
   if (text === "") return new StorageError("unreachable", "the connection was closed")
   const [pattern, problem = FROM_HOST.test(output) ? "refused" : "git_failed"] =
     PROBLEMS.find(([one]) => one.test(text)) ?? []

@@ -138,6 +138,18 @@ describe("git", () => {
     await expect(run).rejects.toMatchObject({ problem: "git_failed" })
   })
 
+  test("a lock file that a crash has left in the repository is named", async () => {
+    const path = repository()
+    const storage = gitStorage(path, "0".repeat(64), never)
+    const revision = await storage.swap(null, Buffer.from("one"))
+    writeFileSync(join(path, "refs/quorate", `${"0".repeat(64)}.lock`), "")
+
+    await expect(storage.swap(revision, Buffer.from("two"))).rejects.toMatchObject({
+      problem: "unavailable",
+      detail: expect.stringMatching(/delete .*refs\/quorate\/0{64}\.lock/),
+    })
+  })
+
   test("a failure of this machine isn't blamed on the storage", async () => {
     const [path, settings] = [repository(), join(directory(), "settings")]
     const read = () => gitStorage(path, "object", never).read()
