@@ -66,7 +66,7 @@ export const STATES: Readonly<Record<string, readonly [changes: Changes, says: s
   ],
   "logged-out": [
     { ...NO_LOGIN, cause: "logged_out", members: [LAPTOP, device("desk", { generation: null })] },
-    "Someone logged out on one of your devices.",
+    "You logged out, on this device or on another one.",
   ],
   "never-logged-in": [
     { ...NO_LOGIN, cause: "never_logged_in", epoch: 0, members: [LAPTOP] },

@@ -175,7 +175,7 @@ test("a user who runs the gateway can log in from the dashboard, and one who may
   )
   await page.evaluate("sessionStorage.clear()")
   await page.open(other.url)
-  await page.until(shows("Someone logged out on one of your devices."))
+  await page.until(shows("You logged out, on this device or on another one."))
   expect(await page.evaluate("document.querySelector('#log-in').checkVisibility()")).toBe(false)
 })
 
