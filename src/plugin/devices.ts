@@ -1,3 +1,3 @@
 /** For packages: which members of a status are the user's other devices. */
 
-export { otherDevices } from "../core/status/devices.ts"
+export { isRestored, otherDevices } from "../core/status/devices.ts"

@@ -12,7 +12,7 @@ import { openSession } from "#api/open"
 import type { ClusterStatus, Session } from "#api/types"
 import { onDisk } from "#plugin/inspect"
 import { isAnotherConnected, hasLoadedSavedState, isReady, waitUntil } from "#plugin/wait"
-import { otherDevices } from "#plugin/devices"
+import { isRestored, otherDevices } from "#plugin/devices"
 import type { LoginFolder } from "./login-folder.ts"
 
 /**
@@ -32,10 +32,10 @@ export async function endUnusedLogins(folder: LoginFolder, signal: AbortSignal):
 async function endLogin(profile: string, signal: AbortSignal): Promise<void> {
   const session = await openSession({ profile })
   try {
-    const { cause, members } = await completeStatus(session, profile, signal)
-    const isAlone = members.some(({ self }) => self) && otherDevices({ members }).length === 0
-    // If other machines share the login, they keep it.
-    if (cause !== "removed")
+    const status = await completeStatus(session, profile, signal)
+    const isAlone = status.members.some(({ self }) => self) && otherDevices(status).length === 0
+    // If other machines share the login, they keep it. So does the original of a copied profile.
+    if (status.cause !== "removed" && !(isAlone && isRestored(status)))
       await (isAlone ? session.logout({ revoke: true }) : leave(session, signal))
   } finally {
     await session.close()

@@ -1,6 +1,6 @@
 // Logins for a remote MCP server that another login has replaced.
 
-import { existsSync, writeFileSync } from "node:fs"
+import { chmodSync, cpSync, existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
@@ -34,6 +34,19 @@ test("a login is ended once another one has replaced it", async () => {
 
   expect(existsSync(folder.profile("1"))).toBe(false)
   expect(isAlive()).toBe(false)
+})
+
+test("a copy of the folder doesn't end the original's login", async () => {
+  const { isAlive, folder } = await folderWithLogin()
+  const copy = new LoginFolder(directory())
+  cpSync(folder.profile("1"), copy.profile("1"), { recursive: true })
+  chmodSync(copy.profile("1"), 0o700)
+  copy.writeRecord({ profile: "2" } as RemoteRecord)
+
+  await end(copy)
+
+  expect(existsSync(copy.profile("1"))).toBe(false)
+  expect(isAlive()).toBe(true)
 })
 
 test("a machine leaves a login that others share, even if it doesn't know those machines yet", async () => {

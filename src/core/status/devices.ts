@@ -10,6 +10,17 @@ interface Listed {
   readonly self: boolean
 }
 
+/**
+ * True if this device's files were restored or copied, and no other device has confirmed them yet.
+ * Its members then say nothing about who else uses the login: the original may, for example.
+ */
+export function isRestored(status: {
+  readonly cause: string | null
+  readonly restoredFrom?: number | undefined
+}): boolean {
+  return status.cause === "restored" || status.restoredFrom !== undefined
+}
+
 /** Returns the user's other devices: all members except this one and the storage witness. */
 export function otherDevices<M extends Listed>(status: {
   readonly members: readonly M[]

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process"
-import { existsSync } from "node:fs"
+import { chmodSync, cpSync, existsSync } from "node:fs"
 import { join } from "node:path"
 
-import { expect, onTestFinished, test } from "vitest"
+import { describe, expect, onTestFinished, test } from "vitest"
 
 import { programOf } from "../../../cluster/programs.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
@@ -233,3 +233,38 @@ test.runIf(process.platform === "linux")(
     })
   },
 )
+
+// A migration tool has copied the profile to a new computer, and the original stays in use.
+describe.runIf(process.platform === "linux")("the copy of an only device", { tags: "long" }, () => {
+  async function originalAndCopy() {
+    const one = await machine()
+    await one.run("up", ...client(one))
+    await one.run("down")
+    const copy = join(one.directory, "phone")
+    cpSync(one.profile, copy, { recursive: true, filter: (path) => !path.endsWith("socket") })
+    chmodSync(copy, 0o700)
+    expect((await one.json("token", "--force")).value).toMatchObject({ generation: 2 })
+    return { one, at: ["--profile", copy] as const }
+  }
+
+  test("is reset without revoking the original's login", async () => {
+    const { at, one } = await originalAndCopy()
+
+    const { stderr } = await one.run("reset", "--yes", ...at)
+
+    expect((await one.json("token", "--force")).value).toMatchObject({ generation: 3 })
+    expect(stderr).toContain("isn't revoked")
+  })
+
+  test("joins with the original's ticket, as a device of its own", async () => {
+    const { at, one } = await originalAndCopy()
+    await one.run("up")
+    const ticket = (await one.run("invite")).stdout.trim()
+
+    const { value } = await one.json("up", ticket, "--yes", "--listen", "127.0.0.2:0", ...at)
+
+    expect(value).toMatchObject({ devices: 2, stage: "ready" })
+    expect((await one.json("token", "--force", ...at)).value).toMatchObject({ generation: 3 })
+    expect((await one.json("token", "--force")).value).toMatchObject({ generation: 4 })
+  })
+})

@@ -25,7 +25,7 @@ import { reachableAddresses, readMemberAddresses } from "../../terminal/reach.ts
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
 import { isAnotherConnected, waitUntil } from "#plugin/wait"
 import { quotedNames } from "#base/errors"
-import { otherDevices } from "#plugin/devices"
+import { isRestored, otherDevices } from "#plugin/devices"
 
 /** How long to look, in ms. This is long enough to type the command on the other device. */
 const LOOKING_MS = 30_000
@@ -147,9 +147,6 @@ const isAlone = (status: ClusterStatus): boolean =>
 
 const hasQuorumWithStorage = (status: ClusterStatus): boolean =>
   status.quorum && status.storageWitness === "ok" && !isRestored(status)
-
-const isRestored = ({ cause, restoredFrom }: ClusterStatus): boolean =>
-  cause === "restored" || restoredFrom !== undefined
 
 function missingDevices(status: ClusterStatus): readonly MemberStatus[] {
   return otherDevices(status).filter(({ connected }) => !connected)

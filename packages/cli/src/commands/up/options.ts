@@ -67,7 +67,7 @@ export function addReset(program: Command, context: () => Context): void {
 
 const RESET_EXAMPLE = `
 The command first shows what you will lose, and asks for confirmation. The other devices keep the login. If none of them could continue without this one,
-nothing is changed. If no other device has the login, the grant is revoked. The secrets of the gateway's clients are deleted too.
+nothing is changed. If no other device has the login, the grant is revoked, unless the profile was restored or copied. The secrets of the gateway's clients are deleted too.
 The old key stays in the keychain, but can't decrypt anything any more.
 
 Example:

@@ -18,7 +18,7 @@ import { BINDING_FILE, deleteStoreNote, hostLock, STANDBY_FOLDER } from "#admin/
 import { onDisk } from "#plugin/inspect"
 import { hasRecord } from "#admin/settings"
 import type { ClusterStatus, Session } from "#api/types"
-import { otherDevices } from "#plugin/devices"
+import { isRestored, otherDevices } from "#plugin/devices"
 import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
 import { linesText } from "../../terminal/text.ts"
@@ -77,7 +77,7 @@ interface EndedLogin {
 }
 
 /**
- * Leaves the other devices, or logs out if there are none.
+ * Leaves the other devices, or logs out if there certainly are none.
  *
  * @throws QuorateError kind `store` if the files can't be read, unless `force` is set.
  */
@@ -138,6 +138,7 @@ async function leaveOrLogOutNow(
   })
   if (status.cause === "removed") return ended()
   if (otherDevices(status).length === 0) {
+    if (isRestored(status)) return ended()
     const { revoked } = await session.logout({ revoke: "own" })
     // The profile is deleted now, so quorate can't try again later.
     if (revoked === false && status.generation > 0) context.output.note(REVOCATION_FAILED)
@@ -167,6 +168,8 @@ async function leaveOrLogOutNow(
 
 const ADOPTED_LOGIN_DELETED =
   "a login that `quorate adopt` took from a program's file is deleted too"
+const RESTORED_NOT_REVOKED =
+  "This device forgets the login. Its files were restored or copied, so another device may use the login, and it isn't revoked. If none does, revoke it in your account settings at the provider."
 
 function consequencesText(status: ClusterStatus): string {
   const devices = otherDevices(status)
@@ -178,6 +181,7 @@ function consequencesText(status: ClusterStatus): string {
       meeting,
     ])
   }
+  if (isRestored(status) && status.cause !== "removed") return RESTORED_NOT_REVOKED
   return status.generation > 0 && status.cause !== "removed"
     ? "No other device has this login: it is deleted here, and you must log in again. Unless it was imported, it is also revoked at the server."
     : "This device forgets its settings. It has no login."
