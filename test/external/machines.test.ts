@@ -125,6 +125,8 @@ test("of two machines either one may be closed, and the other keeps the login", 
     await household.end(gone, "SIGTERM")
     const generation = await household.refresh(other)
     await household.open(gone)
+    // Before it has caught up, a forced call may take the token of a second ago for its own.
+    await household.settled()
     expect(await household.refresh(gone)).toBe(generation + 1)
     await household.settled()
   }

@@ -190,9 +190,10 @@ interface Joining extends Omit<PrimaryOptions, "reopen"> {
 
 function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): PrimaryElection {
   const { directory, isShortLived, keyOf, log } = becomingPrimary
-  // A command waits for the network anyway when it closes. Only the first member runs ahead of its
-  // network, so that a failure to load it is reported by the next attempt.
-  let mayRunAhead = !isShortLived
+  // A short command waits for the network anyway when it closes, and `run` reports a start only
+  // once it listens. In an application, only the first member runs ahead of its network, so that a
+  // failure to load it is reported by the next attempt.
+  let mayRunAhead = !isShortLived && !isCommandProcess()
   return new PrimaryElection({
     directory,
     clock: systemClock,
