@@ -66,3 +66,13 @@ export function causeReference(): string {
   ])
   return table(["Cause", "Explanation for the user", "Suggested action"], rows)
 }
+
+/** Makes the table with the texts that users see for each problem of the storage witness. */
+export function storageProblemReference(): string {
+  const { unknown: _, ...problems } = stageTexts().storageProblems
+  const rows = Object.entries(problems).map(([name, texts]) => [
+    `\`${name}\``,
+    ...texts.map((text) => inMarkdown(text)),
+  ])
+  return table(["Problem", "Explanation for the user", "Fix"], rows)
+}

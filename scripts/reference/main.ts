@@ -13,7 +13,7 @@ import type { SecondLoginEffect } from "../../src/core/oauth/servers/known-serve
 import { ROOT } from "../../cluster/programs.ts"
 import { apiReference, entryReference } from "./api.ts"
 import { commandReference } from "./commands.ts"
-import { causeReference, errorReference } from "./errors.ts"
+import { causeReference, errorReference, storageProblemReference } from "./errors.ts"
 import { inMarkdown, table } from "./markdown.ts"
 import { SourceNames } from "./names.ts"
 import { routeReference } from "./routes.ts"
@@ -25,6 +25,7 @@ const PARTS: Readonly<Record<string, readonly [from: string, make: () => string]
   entries: ["package.json and the comments of its entries", entryReference],
   errors: ["src/core/base/errors.ts and packages/gateway/src/problem.ts", errorReference],
   causes: ["src/core/status", causeReference],
+  storageProblems: ["src/core/status/storage-texts.ts", storageProblemReference],
   routes: ["packages/gateway/src/openapi.json", routeReference],
   servers: ["src/core/oauth/servers", serverTable],
   secondLogins: ["src/core/oauth/servers", secondLoginTable],
