@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { ChangeNotifier } from "../../src/core/base/announcer.ts"
+import type { ClusterStatus } from "../../src/core/ports/coordinator.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import { StatusFeed } from "../../src/session/status-feed.ts"
@@ -10,7 +11,7 @@ test("the messages of one refresh cost a subscriber one read of the status", () 
   onTestFinished(() => void vi.useRealTimers())
   const changes = new ChangeNotifier()
   let generation = 0
-  const status = vi.fn(() => ({ ...INITIAL_CLUSTER_STATUS, generation }))
+  const status = vi.fn<() => ClusterStatus>(() => ({ ...INITIAL_CLUSTER_STATUS, generation }))
   const coordinator = { status, watchStatus: changes.subscribe.bind(changes) }
   const heard: number[] = []
   new StatusFeed({ clock: systemClock, coordinator }).subscribe((now) => heard.push(now.generation))
