@@ -49,7 +49,7 @@ const NO_LOGIN = { stage: "relogin", expiresAt: null, generation: 0, ifClosed: u
 
 /** Each state has a text that the visitor must be able to read. */
 export const STATES: Readonly<Record<string, readonly [changes: Changes, says: string]>> = {
-  ready: [{}, "If laptop closes now, desk takes over."],
+  ready: [{}, "If quorate quits on laptop now, desk takes over."],
   "at-rest": [{ leftMs: -MINUTE_MS }, "refreshed on use"],
   alone: [
     { members: [LAPTOP], ifClosed: { successors: [], cause: "alone", from: null } },
