@@ -57,6 +57,8 @@ test("a login that the program has refreshed in the meantime stays with the prog
 
   expect([existsSync(record), session.status().epoch]).toEqual([false, 0])
   expect(readFileSync(file, "utf8")).toBe(settings("newer"))
+  // The lock's name begins with that of the record.
+  expect(existsSync(`${record}.lock`)).toBe(true)
 })
 
 test("a login whose file was renamed waits until a program shows its placeholder", async () => {

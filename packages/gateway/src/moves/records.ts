@@ -87,7 +87,8 @@ export class MoveRecords {
       rmSync(path, { force: true })
       // A process that was killed has left the draft of a record, which holds a refresh token, too.
       for (const draft of readdirSync(this.#clients))
-        if (draft.startsWith(`${name}.`)) rmSync(join(this.#clients, draft), { force: true })
+        if (draft.startsWith(`${name}.`) && draft.endsWith(".new"))
+          rmSync(join(this.#clients, draft), { force: true })
       return
     }
     // A record of 0.3.0 gets a new name, so that 0.3.0 doesn't read it any more.
