@@ -4,7 +4,7 @@
  */
 
 import { realpathSync } from "node:fs"
-import { relative } from "node:path"
+import { isAbsolute, relative } from "node:path"
 
 import {
   tryOrNull,
@@ -71,7 +71,9 @@ function hintWithInstallPlace(hint: string): string {
   // The file may have been replaced while the command was running.
   const program = tryOrNull(() => realpathSync(typed)) ?? typed
   const place = /^(.*)[/\\]node_modules[/\\]quorate[/\\]/.exec(program)?.[1]
-  const isGlobal = place !== undefined && relative(place, currentFolder()).startsWith("..")
+  const path = place === undefined ? "" : relative(place, currentFolder())
+  // On Windows, the path to another drive is absolute.
+  const isGlobal = path.startsWith("..") || isAbsolute(path)
   return isGlobal ? hint.replace("npm install", "npm install --global") : hint
 }
 
