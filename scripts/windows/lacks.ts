@@ -6,7 +6,7 @@
  *
  * There is no remedy for the following: a second server can get the same pipe, which Windows
  * rejects. `whoami` and `icacls` don't say who may read a folder. `schtasks` starts no task. `cmd`
- * can't run commands that npm has installed.
+ * can't run commands that npm has installed. There is no git.
  */
 
 import childProcess from "node:child_process"
@@ -84,7 +84,7 @@ const LINUX_MS = 60_000
 
 const { existsSync, rmSync, symlinkSync } = fs
 const { rm } = fs.promises
-const { execFileSync, spawnSync } = childProcess
+const { execFileSync, spawn, spawnSync } = childProcess
 
 /** Returns the path of a file for Linux programs. */
 function ofLinux(path: string): string {
@@ -145,6 +145,15 @@ function help(): void {
   net.Socket.prototype.setKeepAlive = function setKeepAlive() {
     return this
   }
+  // A process that is given other options, such as the sender of `refreshOnce`, needs this file too.
+  Object.assign(childProcess, {
+    spawn: (file: string, args: readonly string[], options?: childProcess.SpawnOptions) => {
+      const { env } = options ?? {}
+      if (env?.["NODE_OPTIONS"] === undefined) return spawn(file, args, options ?? {})
+      const NODE_OPTIONS = `--import=${import.meta.url} ${env["NODE_OPTIONS"]}`
+      return spawn(file, args, { ...options, env: { ...env, NODE_OPTIONS } })
+    },
+  })
   // There is no `tar`, a part of Windows since 2018.
   Object.assign(childProcess, {
     execFileSync: (file: string, args: readonly string[], options: { readonly cwd: string }) => {

@@ -1,12 +1,18 @@
+import { statSync } from "node:fs"
 import { join } from "node:path"
 
-import { onTestFinished } from "vitest"
+import { expect, onTestFinished } from "vitest"
 
 /**
  * False on Windows, which has no modes, signals, links, shells or sockets in the file system. Use
  * it as `test.runIf(isPosix)`.
  */
 export const isPosix: boolean = process.platform !== "win32"
+
+/** Checks a file's permissions, on a system that has modes. */
+export function expectMode(path: string, mode: number): void {
+  if (isPosix) expect(statSync(path).mode & 0o777).toBe(mode)
+}
 
 /** Makes this process claim that it runs on another system, until the test ends. */
 export function pretend(platform: NodeJS.Platform): void {

@@ -31,5 +31,6 @@ test("two sessions at two providers do not affect each other's status or metrics
     'quorate_refreshes_total{client_type="cli",account="work",outcome="unspent"}': 0,
   })
   const unsent = 'quorate_refreshes_total{client_type="cli",account="home",outcome="unspent"}'
-  expect(series[unsent]).toBeGreaterThan(0)
+  // Windows takes two seconds to report a refused connection.
+  await expect.poll(async () => seriesOf(await text())[unsent]).toBeGreaterThan(0)
 })

@@ -14,6 +14,7 @@ import { join } from "node:path"
 import { expect, test } from "vitest"
 
 import { readCompiled, runScript, saveCompiled, WRAPPER } from "../src/compiled-code.ts"
+import { isPosix } from "../../../test/helpers/portable.ts"
 
 const SOURCE = `${WRAPPER.head}exports.answer = () => require("node:path").basename("/a/b")${WRAPPER.tail}`
 const bytes = Buffer.from(SOURCE)
@@ -32,7 +33,8 @@ function saved(): string {
   return path
 }
 
-test("a script runs with the code that an earlier run compiled", () => {
+// Windows has no owner and mode to check, so it uses no compiled code.
+test.runIf(isPosix)("a script runs with the code that an earlier run compiled", () => {
   const path = saved()
 
   const { said, script } = run(readCompiled(path, bytes))

@@ -1,4 +1,4 @@
-import { join } from "node:path"
+import { join, resolve } from "node:path"
 
 import { beforeEach, expect, test, vi } from "vitest"
 
@@ -76,8 +76,10 @@ test("a login in a store is left to the full parser", () => {
 test("a plain command finds its profile by directory, account and environment", () => {
   vi.stubEnv("QUORATE_PROFILE", "/srv/login")
 
-  expect(parseFastPathCommand(["token"])?.profile).toBe("/srv/login")
-  expect(parseFastPathCommand(["token", "--profile", "/srv/other"])?.profile).toBe("/srv/other")
+  expect(parseFastPathCommand(["token"])?.profile).toBe(resolve("/srv/login"))
+  expect(parseFastPathCommand(["token", "--profile", "/srv/other"])?.profile).toBe(
+    resolve("/srv/other"),
+  )
   expect(parseFastPathCommand(["--account", "work", "status"])).toMatchObject({
     account: "work",
     profile: join(loginsDirectory(), "work"),

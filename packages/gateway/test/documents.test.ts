@@ -1,6 +1,6 @@
 // Changes one value in another program's file, and no other byte.
 
-import { chmodSync, linkSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { chmodSync, linkSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
@@ -9,6 +9,7 @@ import { syntaxErrorOf, textAt, replaceValueAtPointer } from "../src/moves/docum
 import { readProgramFile } from "../src/moves/files.ts"
 import { edited, expiryEdits, loginInFileAt, problemOfToken } from "../src/program-file.ts"
 import { changeFile, isTorn } from "../../../src/io/files/change-file.ts"
+import { expectMode } from "../../../test/helpers/portable.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
 const AT = "/auth/refresh_token"
@@ -106,7 +107,7 @@ test("a changed file keeps its mode and its other names, and no draft is left be
   writeFileSync(path, "old")
   chmodSync(path, 0o640)
   expect(changeFile(path, "old", "new")).toBe(true)
-  expect(statSync(path).mode & 0o777).toBe(0o640)
+  expectMode(path, 0o640)
   linkSync(path, other)
 
   expect(changeFile(path, "new", "newest")).toBe(true)

@@ -19,7 +19,7 @@ import { machine, ownFetch } from "./machine.ts"
 
 const isLinux = process.platform === "linux"
 const reset = (): Error => new TypeError("fetch failed", { cause: { code: "ECONNRESET" } })
-const LIBRARY = join(import.meta.dirname, "../src/index.ts")
+const LIBRARY = new URL("../src/index.ts", import.meta.url).href
 
 test("a retry after a lost response is sent if no access token is known to be valid", async () => {
   const { refresh, start } = await machine()

@@ -179,20 +179,23 @@ test("after a gateway's error the token isn't sent again, but at once after a re
   expect(own).toHaveBeenCalledTimes(3)
 })
 
-test("a process that has waited for a lock locks the new file if the old one was removed", async () => {
-  const { folder } = await machine()
-  const path = join(folder, "record")
-  const { signal } = new AbortController()
-  const first = await lockFile(path, folder, signal)
-  const waiting = lockFile(path, folder, signal)
-  fs.rmSync(path)
-  first.release()
+test.runIf(isPosix)(
+  "a process that has waited for a lock locks the new file if the old one was removed",
+  async () => {
+    const { folder } = await machine()
+    const path = join(folder, "record")
+    const { signal } = new AbortController()
+    const first = await lockFile(path, folder, signal)
+    const waiting = lockFile(path, folder, signal)
+    fs.rmSync(path)
+    first.release()
 
-  const second = await waiting
+    const second = await waiting
 
-  onTestFinished(second.release)
-  expect(fs.fstatSync(second.descriptor).ino).toBe(fs.statSync(path).ino)
-})
+    onTestFinished(second.release)
+    expect(fs.fstatSync(second.descriptor).ino).toBe(fs.statSync(path).ino)
+  },
+)
 
 test("on a full disk another folder keeps the response, and if that is full too, nothing is sent", async () => {
   const { as, refresh, start } = await machine()

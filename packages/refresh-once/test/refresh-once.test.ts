@@ -16,7 +16,7 @@ import { isPosix } from "../../../test/helpers/portable.ts"
 import { recordFolders } from "../src/folder/folders.ts"
 import { machine } from "./machine.ts"
 
-const LIBRARY = join(import.meta.dirname, "../src/index.ts")
+const LIBRARY = new URL("../src/index.ts", import.meta.url).href
 
 /** The clean-up skips a record if it doesn't get the lock in 500 ms. `flock` may start later. */
 function letCleanUpWait(): void {

@@ -39,7 +39,9 @@ function proxyOf(
   if (isCommand) followProxyVariables()
   const names = ["ALL_PROXY", "HTTPS_PROXY", "NO_PROXY", "NODE_USE_ENV_PROXY"]
   const unset = names.flatMap((name) => [name, name.toLowerCase()]).map((name) => [name, undefined])
-  setVariables({ ...Object.fromEntries(unset), NODE_USE_ENV_PROXY: "1", ...variables })
+  // In two steps, because Windows ignores the case of a name.
+  setVariables(Object.fromEntries(unset))
+  setVariables({ NODE_USE_ENV_PROXY: "1", ...variables })
   return ask(url)
 }
 

@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawnSync } from "node:child_process"
 import { randomBytes } from "node:crypto"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, utimesSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -26,7 +26,7 @@ function directory(): string {
   return path
 }
 
-describe("git", () => {
+describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
   function repository(): string {
     const path = directory()
     execFileSync("git", ["init", "--quiet", "--bare", path])

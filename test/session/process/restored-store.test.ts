@@ -164,38 +164,45 @@ test("a store is not taken for a restored one if its note could not be written b
   expect(run().isRestored).toBe(false)
 })
 
-test("a copy of the only member's folder is doubted while the original exists, and only at its first start", () => {
-  const { copy, file, remove, run, runAt } = profile(["a"])
-  run(ENTRIES)
-  copy("state.db", "copy.db")
-  expect(runAt("copy.db").isMoved).toBe(true)
-  expect(runAt("copy.db", { append: [noop(3, 1), noop(4, 1)] }).isMoved).toBe(true)
-  expect(runAt("copy.db").isMoved).toBe(false)
-  // What happened to the copy has no effect on the original.
-  expect(run({ append: [noop(3, 1)] })).toMatchObject({ isRestored: false, isMoved: false })
-  copy("state.db", "moved.db")
-  remove(file)
+// These two need the ID of the boot and the time of a file's birth.
+test.runIf(process.platform === "linux")(
+  "a copy of the only member's folder is doubted while the original exists, and only at its first start",
+  () => {
+    const { copy, file, remove, run, runAt } = profile(["a"])
+    run(ENTRIES)
+    copy("state.db", "copy.db")
+    expect(runAt("copy.db").isMoved).toBe(true)
+    expect(runAt("copy.db", { append: [noop(3, 1), noop(4, 1)] }).isMoved).toBe(true)
+    expect(runAt("copy.db").isMoved).toBe(false)
+    // What happened to the copy has no effect on the original.
+    expect(run({ append: [noop(3, 1)] })).toMatchObject({ isRestored: false, isMoved: false })
+    copy("state.db", "moved.db")
+    remove(file)
 
-  expect(runAt("moved.db").isMoved).toBe(false)
-})
+    expect(runAt("moved.db").isMoved).toBe(false)
+  },
+)
 
-test("a store of the only member that was restored with its note is doubted until the member has recorded what it found out", () => {
-  const { breakNotes, copy, remove, run, runAt } = profile(["a"])
-  run(ENTRIES)
-  copy("state.db", "backup.db")
-  remove("state.db")
-  copy("backup.db", "state.db")
+test.runIf(process.platform === "linux")(
+  "a store of the only member that was restored with its note is doubted until the member has recorded what it found out",
+  () => {
+    const { breakNotes, copy, remove, run, runAt } = profile(["a"])
+    run(ENTRIES)
+    copy("state.db", "backup.db")
+    remove("state.db")
+    copy("backup.db", "state.db")
 
-  expect(run()).toMatchObject({ isRestored: false, isMoved: true })
-  run({ append: [noop(3, 1)] })
-  expect(run().isMoved).toBe(false)
-  // A current note about the old path proves that the folder was only moved.
-  copy("state.db", "moved.db")
-  remove("state.db")
-  expect(runAt("moved.db").isMoved).toBe(false)
-  breakNotes()
-  expect(runAt("moved.db").isMoved).toBe(true)
-})
+    expect(run()).toMatchObject({ isRestored: false, isMoved: true })
+    run({ append: [noop(3, 1)] })
+    expect(run().isMoved).toBe(false)
+    // A current note about the old path proves that the folder was only moved.
+    copy("state.db", "moved.db")
+    remove("state.db")
+    expect(runAt("moved.db").isMoved).toBe(false)
+    breakNotes()
+    expect(runAt("moved.db").isMoved).toBe(true)
+  },
+)
 
 test("a disk that fails after a write ends the member, and not the process around it", async () => {
   const { file, folder, note } = profile(["a"])

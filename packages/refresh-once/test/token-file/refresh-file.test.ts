@@ -16,6 +16,7 @@ import { dirname, join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { isQuorateError } from "../../../../src/core/base/errors.ts"
+import { expectMode, isPosix } from "../../../../test/helpers/portable.ts"
 import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
 import { tool } from "./tool.ts"
 
@@ -35,24 +36,29 @@ test("an ended token is refreshed in the tool's own file, and unknown fields sta
   expect(second).toEqual(first)
   expect(first).toMatchObject({ user_id: "ada" })
   expect(first.refresh_token).not.toBe(old)
-  expect(statSync(file).mode & 0o777).toBe(0o600)
+  expectMode(file, 0o600)
   expect(readFileSync(join(dirname(file), ".credentials.json.refresh"), "utf8")).toBe("")
   expect(as.counters()).toMatchObject({ refreshes: 1 })
 })
 
-test("calls at the same moment share one refresh, also by another path to the file", async () => {
-  const { as, file, logIn, options } = await tool()
-  await logIn()
-  const [link, name] = [`${file}.link`, `${file}.name`]
-  symlinkSync(file, link)
-  linkSync(file, name)
+test.runIf(isPosix)(
+  "calls at the same moment share one refresh, also by another path to the file",
+  async () => {
+    const { as, file, logIn, options } = await tool()
+    await logIn()
+    const [link, name] = [`${file}.link`, `${file}.name`]
+    symlinkSync(file, link)
+    linkSync(file, name)
 
-  const all = await Promise.all([file, link, name, file].map((path) => refreshFile(path, options)))
+    const all = await Promise.all(
+      [file, link, name, file].map((path) => refreshFile(path, options)),
+    )
 
-  expect(new Set(all.map(({ access_token }) => access_token)).size).toBe(1)
-  expect(statSync(name).ino).toBe(statSync(file).ino)
-  expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
-})
+    expect(new Set(all.map(({ access_token }) => access_token)).size).toBe(1)
+    expect(statSync(name).ino).toBe(statSync(file).ino)
+    expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+  },
+)
 
 test("a token that an API rejected is refreshed once, whoever reports it", async () => {
   const { as, file, logIn, options, tokens } = await tool()
@@ -113,16 +119,19 @@ const AS_USER =
     ? ["setpriv", "--bounding-set", "-dac_override", "--inh-caps", "-dac_override"]
     : []
 
-test.each(["file", "folder"])("nothing is sent if the %s is read-only", async (what) => {
-  const { as, file, logIn, run } = await tool()
-  await logIn()
-  const [path, mode] = what === "file" ? [file, 0o400] : [dirname(file), 0o500]
-  chmodSync(path, mode)
-  onTestFinished(() => chmodSync(path, 0o700))
+test.each(isPosix ? ["file", "folder"] : ["file"])(
+  "nothing is sent if the %s is read-only",
+  async (what) => {
+    const { as, file, logIn, run } = await tool()
+    await logIn()
+    const [path, mode] = what === "file" ? [file, 0o400] : [dirname(file), 0o500]
+    chmodSync(path, mode)
+    onTestFinished(() => chmodSync(path, 0o700))
 
-  expect(await run({}, AS_USER).output).toMatch(/^STORE_UNUSABLE/)
-  expect(as.counters()).toMatchObject({ posts: 0 })
-})
+    expect(await run({}, AS_USER).output).toMatch(/^STORE_UNUSABLE/)
+    expect(as.counters()).toMatchObject({ posts: 0 })
+  },
+)
 
 test("a login that the server has ended needs a new one, and so does a file without a refresh token", async () => {
   const { as, file, logIn, options } = await tool()
@@ -195,7 +204,7 @@ test("a login moves out of the file under the lock, and everything else stays", 
   expect(taken).toEqual(expect.arrayContaining([refreshToken, null]))
   expect(tokens()).toMatchObject({ user_id: "ada" })
   expect(tokens()).not.toHaveProperty("refresh_token")
-  expect(statSync(file).mode & 0o777).toBe(0o640)
+  expectMode(file, 0o640)
   expect(as.counters()).toMatchObject({ posts: 0 })
 })
 

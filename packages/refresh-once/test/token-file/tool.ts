@@ -18,7 +18,7 @@ import type { AuthorizationServerOptions } from "../../../../cluster/authorizati
 import { type WatchedServer, watchedServer } from "../watched-server.ts"
 import { removeFolder } from "../../../../test/helpers/folders.ts"
 
-const LIBRARY = join(import.meta.dirname, "../../src/token-file/index.ts")
+const LIBRARY = new URL("../../src/token-file/index.ts", import.meta.url).href
 const PROGRAM = `
   import(process.argv[1]).then(({ refreshFile }) => refreshFile(process.argv[2], JSON.parse(process.argv[3]))).then(
     ({ access_token }) => process.stdout.write(access_token),
