@@ -130,8 +130,9 @@ describe("pages", () => {
   })
 
   test("the files that the manual names have the version of today's package", () => {
+    // A benchmark's `--beside` names the release that it compares with.
     const versions = PAGES.flatMap((path) => [
-      ...page(path).matchAll(/quorate[-_](\d+\.\d+\.\d+)/g),
+      ...page(path).matchAll(/(?<!--beside )quorate[-_](\d+\.\d+\.\d+)/g),
     ]).map(([, version]) => version)
 
     expect(new Set(versions)).toEqual(new Set([packageJson.version]))
