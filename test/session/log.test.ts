@@ -44,6 +44,8 @@ test(
     await expect.poll(() => third.status().generation).toBe(2)
     await as.setOffline(true)
     expect(await codeOf(forced(session, 500))).toBe("TIMEOUT")
+    // On a busy machine, the first attempt ends only after that timeout.
+    await expect.poll(() => host.events).toContainEqual(expect.stringMatching(/^backing off/))
     await as.setOffline(false)
     tokens.push(await forced(session))
     await session.removeMember(id)
