@@ -1,12 +1,13 @@
 /** For folders in which processes work that a test can't await, such as refresh workers. */
 
-import { globSync } from "node:fs"
+import { chmodSync, cpSync, globSync, rmSync } from "node:fs"
 import { rm } from "node:fs/promises"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 
 import { expect } from "vitest"
 
 import { processesRunning } from "../../cluster/processes.ts"
+import { errorCodeOrNull } from "../../src/core/base/errors.ts"
 import { findProcessesWithFileOpen } from "../../src/io/machine/lock-holder.ts"
 import { endUsersOf } from "./folder-users.ts"
 
@@ -15,6 +16,24 @@ export function removeFolder(path: string): Promise<void> {
   endUsersOf(path)
   // Some systems don't show every such process, and one that is about to exit may create files.
   return rm(path, { recursive: true, force: true, maxRetries: 10 })
+}
+
+/** These lead to the original's primary process, whose login the copy would share. */
+const NOT_COPIED = ["socket", "pipe"]
+
+/**
+ * Copies a closed profile, as a backup or a migration tool does. A refresh worker that exits
+ * meanwhile deletes its SQLite log, and the copy then starts again.
+ */
+export function copyProfile(from: string, to: string, attemptsLeft = 5): void {
+  try {
+    cpSync(from, to, { recursive: true, filter: (path) => !NOT_COPIED.includes(basename(path)) })
+    chmodSync(to, 0o700)
+  } catch (error) {
+    if (errorCodeOrNull(error) !== "ENOENT" || attemptsLeft === 1) throw error
+    rmSync(to, { recursive: true, force: true })
+    copyProfile(from, to, attemptsLeft - 1)
+  }
 }
 
 /**

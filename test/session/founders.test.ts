@@ -1,6 +1,6 @@
 // A cluster that was founded with a members file. Its applications name the file at each start.
 
-import { cpSync, readFileSync, writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
@@ -9,6 +9,7 @@ import { createProfiles } from "../../cluster/harness/founding.ts"
 import { loopback } from "../../cluster/harness/links.ts"
 import { freePorts } from "../../cluster/free-port.ts"
 import type { Session } from "../../src/index.ts"
+import { copyProfile } from "../helpers/folders.ts"
 import { directory, open } from "./profiles.ts"
 
 const PROVIDER = { tokenEndpoint: "http://127.0.0.1:9/token", clientId: "client" }
@@ -34,7 +35,7 @@ test(
     await vi.waitFor(() => expect(third?.status().quorum).toBe(true))
     await third?.close()
     const copy = directory()
-    cpSync(at("third").path, copy, { recursive: true })
+    copyProfile(at("third").path, copy)
 
     const copied = await openAt("third", copy)
     const own = (session: Session) => session.status().members.find(({ self }) => self)?.id

@@ -1,6 +1,6 @@
 // Logins for a remote MCP server that another login has replaced.
 
-import { chmodSync, cpSync, existsSync, writeFileSync } from "node:fs"
+import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
@@ -8,6 +8,7 @@ import { expect, test } from "vitest"
 import { LoginFolder, type RemoteRecord } from "../src/login-folder.ts"
 import { endUnusedLogins } from "../src/unused-logins.ts"
 import { prepareJoin } from "../../../src/index.ts"
+import { copyProfile } from "../../../test/helpers/folders.ts"
 import { directory, loggedIn, open, server } from "../../../test/session/profiles.ts"
 
 async function folderWithLogin() {
@@ -39,8 +40,7 @@ test("a login is ended once another one has replaced it", async () => {
 test("a copy of the folder doesn't end the original's login", async () => {
   const { isAlive, folder } = await folderWithLogin()
   const copy = new LoginFolder(directory())
-  cpSync(folder.profile("1"), copy.profile("1"), { recursive: true })
-  chmodSync(copy.profile("1"), 0o700)
+  copyProfile(folder.profile("1"), copy.profile("1"))
   copy.writeRecord({ profile: "2" } as RemoteRecord)
 
   await end(copy)

@@ -3,16 +3,7 @@
 // Profiles that are restored from a backup although their login has continued. Their refresh tokens
 // were used long ago.
 
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  globSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs"
+import { existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
 
@@ -20,6 +11,7 @@ import { expect, test } from "vitest"
 
 import { endProcess, refreshWorkersOf } from "../../../cluster/processes.ts"
 import { tryOrNull } from "../../../src/core/base/errors.ts"
+import { copyProfile } from "../../helpers/folders.ts"
 import { deskAndPhone } from "./devices.ts"
 import { lab, type Lab, type Running } from "./quorate.ts"
 
@@ -56,8 +48,7 @@ async function kill(host: Running): Promise<void> {
  */
 function copyFolder(from: string, to: string): void {
   if (existsSync(to)) renameSync(to, `${to}.replaced`)
-  cpSync(from, to, { recursive: true, filter: (path) => !path.endsWith("socket") })
-  chmodSync(to, 0o700)
+  copyProfile(from, to)
 }
 
 async function startPrimary(one: Lab, ...at: readonly string[]): Promise<Running> {

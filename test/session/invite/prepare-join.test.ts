@@ -1,10 +1,9 @@
 // A profile joins the cluster of another one, over real sockets and with real files.
 
-import { cpSync } from "node:fs"
-
 import { expect, test, vi } from "vitest"
 
 import { openSession, prepareJoin, type Session } from "../../../src/index.ts"
+import { copyProfile } from "../../helpers/folders.ts"
 import { directory, loggedIn, open, server } from "../profiles.ts"
 
 /** Lets a new profile join and opens it. */
@@ -131,7 +130,7 @@ test(
     await second.session.getToken()
     await second.session.close()
     const copy = directory()
-    cpSync(second.profile, copy, { recursive: true })
+    copyProfile(second.profile, copy)
 
     const copied = await open({ profile: copy })
     const ids = (session: Session): readonly string[] =>
@@ -158,7 +157,7 @@ test(
     await second.session.getToken()
     await second.session.close()
     const copy = directory()
-    cpSync(second.profile, copy, { recursive: true })
+    copyProfile(second.profile, copy)
     const original = await open({ profile: second.profile })
     // Before that, the other device would refresh.
     await vi.waitFor(() => expect(original.status().members[0]?.connected).toBe(true))

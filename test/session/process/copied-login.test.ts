@@ -1,23 +1,19 @@
 // The folder of the only device is copied with its key, or restored from a backup. Nobody else
 // knows what such a copy has forgotten.
 
-import { chmodSync, cpSync } from "node:fs"
 import { rm } from "node:fs/promises"
-import { basename } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { directory, loggedIn, login, open, server } from "../profiles.ts"
-import { untilUnused } from "../../helpers/folders.ts"
+import { copyProfile, untilUnused } from "../../helpers/folders.ts"
 
 test("a copied login is refreshed only after the user has agreed, and the original continues", async () => {
   const as = await server()
   const { profile, session } = await loggedIn(as)
   await session.close()
   const copy = directory()
-  // On Windows the copy would find the first folder's primary process by the name of its pipe, and
-  // would share its login.
-  cpSync(profile, copy, { recursive: true, filter: (path) => basename(path) !== "pipe" })
+  copyProfile(profile, copy)
 
   const [one, other] = [await open({ profile }), await open({ profile: copy })]
 
@@ -34,7 +30,7 @@ test("a copied login continues after a takeover if the original folder is no lon
   const { profile, session } = await loggedIn(as)
   await session.close()
   const copy = directory()
-  cpSync(profile, copy, { recursive: true })
+  copyProfile(profile, copy)
   const moved = await open({ profile: copy })
   onTestFinished(() => moved.close())
 
@@ -49,15 +45,14 @@ test("a login that was restored from a backup never sends its old refresh token,
   const { profile, session } = await loggedIn(as)
   await session.close()
   const backup = directory()
-  cpSync(profile, backup, { recursive: true })
+  copyProfile(profile, backup)
   const later = await open({ profile })
   expect((await later.getToken({ mode: "force" })).generation).toBe(2)
   await later.close()
   await untilUnused(profile)
   // On Windows the refresh worker may still be running.
   await rm(profile, { recursive: true, maxRetries: 35 })
-  cpSync(backup, profile, { recursive: true })
-  chmodSync(profile, 0o700)
+  copyProfile(backup, profile)
 
   const restored = await open({ profile })
   const refused = restored.getToken({ mode: "force", timeoutMs: 500 })
