@@ -145,7 +145,7 @@ function help(): void {
   net.Socket.prototype.setKeepAlive = function setKeepAlive() {
     return this
   }
-  // A process that is given other options, such as the sender of `refreshOnce`, needs this file too.
+  // A process with its own options, such as the sender of `refreshOnce`, needs this file too.
   Object.assign(childProcess, {
     spawn: (file: string, args: readonly string[], options?: childProcess.SpawnOptions) => {
       const { env } = options ?? {}
