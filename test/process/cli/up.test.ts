@@ -1,12 +1,15 @@
 import { execFileSync } from "node:child_process"
-import { chmodSync, cpSync, existsSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 
 import { describe, expect, onTestFinished, test } from "vitest"
 
 import { programOf } from "../../../cluster/programs.ts"
+import { findProcessesWithFileOpen } from "../../../src/io/machine/lock-holder.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { onDisk } from "../../../src/session/profile/inspect.ts"
+import { copyProfile } from "../../helpers/folders.ts"
 import { visit } from "./person.ts"
 import { type Lab, lab, objectOf } from "./quorate.ts"
 
@@ -78,6 +81,28 @@ test.runIf(process.platform === "linux")(
     expect((await one.json("status")).value).not.toHaveProperty("tickets")
     expect(await one.json("service", "status")).toMatchObject({ value: { running: false } })
     expect((await one.run("token")).code).toBe(0)
+  },
+)
+
+test.runIf(process.platform === "linux")(
+  "`down` says that quorate has stopped only when it has closed the profile",
+  { tags: "long" },
+  async () => {
+    const one = await machine()
+    await one.loggedIn()
+    await one.run("up")
+    const { stateDb } = openProfileDirectory(one.profile)
+    const [pid] = findProcessesWithFileOpen(join(one.profile, "background.lock"))
+    process.kill(pid!, "SIGSTOP")
+
+    const down = one.start("down")
+    await expect.poll(() => existsSync(join(one.profile, "background"))).toBe(false)
+    const early = await Promise.race([down.ended, sleep(500, "still waits")])
+    process.kill(pid!, "SIGCONT")
+
+    expect(early).toBe("still waits")
+    expect(await down.ended).toMatchObject({ code: 0, stdout: expect.stringContaining("stopped") })
+    expect(findProcessesWithFileOpen(stateDb)).not.toContain(pid)
   },
 )
 
@@ -241,8 +266,7 @@ describe.runIf(process.platform === "linux")("the copy of an only device", { tag
     await one.run("up", ...client(one))
     await one.run("down")
     const copy = join(one.directory, "phone")
-    cpSync(one.profile, copy, { recursive: true, filter: (path) => !path.endsWith("socket") })
-    chmodSync(copy, 0o700)
+    copyProfile(one.profile, copy)
     expect((await one.json("token", "--force")).value).toMatchObject({ generation: 2 })
     return { one, at: ["--profile", copy] as const }
   }

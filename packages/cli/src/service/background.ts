@@ -5,16 +5,12 @@
 
 import { existsSync } from "node:fs"
 
-import { removeDraft } from "#files/name-draft"
-import { waitUntilLockIsFree } from "#internal/io/machine/lock"
+import { retryableError } from "#base/errors"
 import { spawnDetached } from "../own-process.ts"
-import { isRunning, lockPath, requestStop } from "./stop-file.ts"
+import { isRunning, lockPath, stopAndWait } from "./stop-file.ts"
 
-/**
- * How long the process may take to release its lock, in ms. It does that before it stops the
- * member.
- */
-const ENDING_MS = 5_000
+/** How long the process may take to end, in ms. It may have to finish a refresh first. */
+const ENDING_MS = 30_000
 
 export function startBackground(profile: string): void {
   spawnDetached(["run", "--background", "--profile", profile], "")
@@ -32,11 +28,18 @@ export function hadBackgroundProcess(profile: string): boolean {
   return existsSync(lockPath(profile, "background"))
 }
 
-/** Asks the process to finish. @returns false if there was none. */
+/**
+ * Resolves when the process has ended, so that its profile can be copied or deleted.
+ *
+ * @returns false if there was none.
+ * @throws QuorateError `TIMEOUT` if it doesn't end in time.
+ */
 export async function endBackground(profile: string): Promise<boolean> {
   const wasThere = hasBackgroundProcess(profile)
-  requestStop(profile, "background")
-  const lock = lockPath(profile, "background")
-  if (existsSync(lock) && (await waitUntilLockIsFree(lock, ENDING_MS))) removeDraft(lock)
-  return wasThere
+  if (await stopAndWait(profile, ENDING_MS)) return wasThere
+  throw retryableError(
+    "TIMEOUT",
+    "the background process was asked to stop, but still runs",
+    "it may be suspended; `quorate doctor` names it",
+  )
 }

@@ -8,7 +8,7 @@ import { existsSync, watch, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { removeDraft } from "#files/name-draft"
-import { machineLock } from "#internal/io/machine/lock"
+import { machineLock, waitUntilLockIsFree } from "#internal/io/machine/lock"
 
 /** The process that `quorate up` starts itself, or the one that a Windows task starts. */
 export type ProcessKind = "background" | "task"
@@ -41,6 +41,17 @@ export function requestStop(profile: string, kind: ProcessKind): void {
   for (const file of stopFiles(profile, kind)) removeDraft(file)
 }
 
+/** Asks the background process to end. @returns false if it still runs after `ms`. */
+export async function stopAndWait(profile: string, ms: number): Promise<boolean> {
+  const [stopFile, lock] = stopFiles(profile, "background")
+  // A process of 0.2 has no stop file, and can't be waited for.
+  const mayWait = existsSync(stopFile) && existsSync(lock)
+  removeDraft(stopFile)
+  if (mayWait && !(await waitUntilLockIsFree(lock, ms))) return false
+  removeDraft(lock)
+  return true
+}
+
 /**
  * For the process itself: returns a signal that is aborted when the process should end, or null if
  * another one of its kind is running already.
@@ -55,13 +66,15 @@ export function stopSignal(profile: string, kind: ProcessKind): AbortSignal | nu
   const files = stopFiles(profile, kind)
   writeFileSync(files[0], "", { mode: 0o600 })
   const watchers = files.map((file) => watch(file, { persistent: false }, check))
+  // Without this reference the lock would be garbage-collected, and released, much earlier.
+  process.once("exit", () => lock.close())
   return ended.signal
 
   function check(): void {
     if (files.every((file) => existsSync(file))) return
     watchers.forEach((watcher) => watcher.close())
-    // Without this line the lock would be garbage-collected, and released, much earlier.
-    lock.close()
+    // Windows starts a task's next process without waiting for this one.
+    if (kind === "task") lock.close()
     ended.abort()
   }
 }
