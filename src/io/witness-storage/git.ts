@@ -7,6 +7,7 @@
 import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
 import { gitError } from "./git-error.ts"
 import { GitRemote } from "./git-remote.ts"
+import { isLocalPath } from "./local-path.ts"
 import { type GitResult, runGit } from "./run-git.ts"
 import { inScratchRepository, removeAbandonedRepositories } from "./scratch-repository.ts"
 import { SshConnection } from "./ssh-connection.ts"
@@ -41,6 +42,9 @@ export function gitStorage(
   const remote = new GitRemote(url)
   const ssh = new SshConnection()
   closing?.addEventListener("abort", () => ssh.abandon())
+  // With a path, git's child updates the ref. A signal can make it leave the ref's lock behind,
+  // which blocks every later write. It exits by itself once its parent has gone.
+  const sparesChildren = isLocalPath(url)
   let cleanUp: Promise<void> | undefined
 
   async function withGit<T>(work: (git: Git) => Promise<T>): Promise<T> {
@@ -54,7 +58,11 @@ export function gitStorage(
           local,
           remote: (args, refspec) =>
             remote.contact(sshEnv, (address, remoteEnv) =>
-              runGit(path, [...args, "--", address, refspec], { env: remoteEnv, signal }),
+              runGit(path, [...args, "--", address, refspec], {
+                env: remoteEnv,
+                signal,
+                sparesChildren,
+              }),
             ),
         }),
       )

@@ -18,6 +18,8 @@ export interface GitOptions {
   readonly input?: Uint8Array | undefined
   /** @defaultValue this process's environment */
   readonly env?: NodeJS.ProcessEnv | undefined
+  /** If git has to be ended, the programs that it has started get no signal. */
+  readonly sparesChildren?: boolean | undefined
 }
 
 /** These would point git at the repository of a program that runs quorate, such as a git hook. */
@@ -56,7 +58,7 @@ function withoutBundledLibraries({
 export function runGit(
   repository: string,
   args: readonly string[],
-  { env: given = process.env, input, signal }: GitOptions,
+  { env: given = process.env, input, signal, sparesChildren = false }: GitOptions,
 ): Promise<GitResult> {
   const inherited = Object.entries(given).filter(([name]) => !REPOSITORY_VARIABLES.test(name))
   const env = {
@@ -74,7 +76,9 @@ export function runGit(
     const child = spawn("git", args, { cwd: repository, detached, env, windowsHide: true })
     const stop = (): void => {
       const { pid } = child
-      if (pid !== undefined) tryOrNull(() => process.kill(detached ? -pid : pid, "SIGTERM"))
+      // git may pass SIGTERM on.
+      if (sparesChildren) child.kill("SIGKILL")
+      else if (pid !== undefined) tryOrNull(() => process.kill(detached ? -pid : pid, "SIGTERM"))
       for (const stream of child.stdio) stream?.destroy()
     }
     const aborted = (): void => {

@@ -1,6 +1,14 @@
 import { execFileSync, spawnSync } from "node:child_process"
 import { randomBytes } from "node:crypto"
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, utimesSync, writeFileSync } from "node:fs"
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -136,6 +144,22 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
   test("a removed temporary repository isn't reported as a missing git", async () => {
     const run = runGit(join(directory(), "removed"), ["version"], { signal: never() })
     await expect(run).rejects.toMatchObject({ problem: "git_failed" })
+  })
+
+  // A signal can reach git after it has created the ref's lock, and before it knows of that file.
+  test.runIf(isPosix)("a call that is ended doesn't interrupt the update of a ref", async () => {
+    const [path, ended] = [repository(), new AbortController()]
+    const held = join(path, "held")
+    const hook = `#!/bin/sh\n[ "$1" = prepared ] && : > held\nwhile [ -e held ]; do sleep 0.05; done\n`
+    writeFileSync(join(path, "hooks/reference-transaction"), hook, { mode: 0o700 })
+    const swap = gitStorage(path, "object", () => ended.signal).swap(null, Buffer.from("one"))
+    await expect.poll(() => existsSync(held)).toBe(true)
+
+    ended.abort()
+    await expect(swap).rejects.toMatchObject({ problem: "unreachable" })
+    rmSync(held)
+
+    await expect.poll(() => readdirSync(join(path, "refs/quorate"))).toEqual(["object"])
   })
 
   test("a lock file that a crash has left in the repository is named", async () => {
