@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
 
 import { expect, test } from "vitest"
 
@@ -9,6 +10,7 @@ import type { Context } from "../src/context.ts"
 import { readOrCreateClientSecret } from "../../gateway/src/clients.ts"
 import type { Session } from "../../../src/index.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
+import { hostLock } from "../../../src/session/profile/profile.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
 /**
@@ -70,6 +72,15 @@ test("resetting a profile also removes the file that `run --write-token` wrote, 
   await reset(profile)
 
   expect(paths.map((path) => existsSync(path))).toEqual([false, true])
+  expect(existsSync(profile)).toBe(false)
+})
+
+test("resetting a profile waits for a primary process that is about to exit", async () => {
+  const profile = fullProfile()
+  const committer = hostLock(openProfileDirectory(profile))
+
+  await Promise.all([reset(profile), sleep(100).then(() => committer.close())])
+
   expect(existsSync(profile)).toBe(false)
 })
 

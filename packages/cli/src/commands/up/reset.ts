@@ -152,12 +152,15 @@ async function leaveOrLogOutNow(
     // The attempt may have shown that the others have left. The user has to consent again.
     if (error.code === "LAST_VOTER" && otherDevices(session.status()).length === 0)
       return leaveOrLogOutNow(session, context, force, agree)
+    const remedy =
+      error.code === "HOLDS_TURN"
+        ? "try again when `quorate status` shows that the refresh is over"
+        : "start quorate on another device and try again"
     if (!force)
       throw withErrorMessage(
         error,
         `${error.message}; nothing was changed`,
-        "start quorate on another device and try again. --force resets " +
-          "without the others, which may then need `quorate recover`",
+        `${remedy}. --force resets without the others, which may then need \`quorate recover\``,
       )
     context.output.note(
       `the other devices still list this one. Run \`quorate remove\` there (${error.message})`,
@@ -207,6 +210,8 @@ export async function resetProfile(
 ): Promise<void> {
   await disableAutostart(profile)
   const directory = openProfileDirectory(profile)
+  // A committer may still be finishing a refresh.
+  await waitUntilLockIsFree(directory.hostLock, REFRESHING_MS, signal)
   const host = hostLock(directory)
   try {
     if (!(await waitUntilLockIsFree(directory.courierLock, REFRESHING_MS, signal))) {
