@@ -106,6 +106,16 @@ test.runIf(process.platform === "linux")(
   },
 )
 
+test("`down` says so if a process that it can't stop uses the login", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  await one.start("run").prints(/started/)
+
+  const down = await one.run("down")
+
+  expect(down).toMatchObject({ code: 0, stdout: expect.stringContaining("still uses the login") })
+})
+
 test.runIf(process.platform === "linux")(
   "`status` says that nothing runs here, and cron can start quorate with the line that `up` prints",
   { tags: "long" },

@@ -34,9 +34,9 @@ export function hadBackgroundProcess(profile: string): boolean {
  * @returns false if there was none.
  * @throws QuorateError `TIMEOUT` if it doesn't end in time.
  */
-export async function endBackground(profile: string): Promise<boolean> {
+export async function endBackground(profile: string, signal?: AbortSignal): Promise<boolean> {
   const wasThere = hasBackgroundProcess(profile)
-  if (await stopAndWait(profile, ENDING_MS)) return wasThere
+  if (await stopAndWait(profile, ENDING_MS, signal)) return wasThere
   throw retryableError(
     "TIMEOUT",
     "the background process was asked to stop, but still runs",

@@ -42,12 +42,16 @@ export function requestStop(profile: string, kind: ProcessKind): void {
 }
 
 /** Asks the background process to end. @returns false if it still runs after `ms`. */
-export async function stopAndWait(profile: string, ms: number): Promise<boolean> {
+export async function stopAndWait(
+  profile: string,
+  ms: number,
+  signal?: AbortSignal,
+): Promise<boolean> {
   const [stopFile, lock] = stopFiles(profile, "background")
   // A process of 0.2 has no stop file, and can't be waited for.
   const mayWait = existsSync(stopFile) && existsSync(lock)
   removeDraft(stopFile)
-  if (mayWait && !(await waitUntilLockIsFree(lock, ms))) return false
+  if (mayWait && !(await waitUntilLockIsFree(lock, ms, signal))) return false
   removeDraft(lock)
   return true
 }

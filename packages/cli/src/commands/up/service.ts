@@ -3,7 +3,11 @@
  * and shows whether it runs.
  */
 
+import { existsSync } from "node:fs"
+
 import { usageError } from "#base/errors"
+import { waitUntilLockIsFree } from "#internal/io/machine/lock"
+import { profileDirectory } from "#internal/io/machine/profile"
 import { endBackground, hasBackgroundProcess } from "../../service/background.ts"
 import { startService } from "../../service/keep-running.ts"
 import type { Context } from "../../context.ts"
@@ -43,15 +47,23 @@ export async function install(context: Context): Promise<void> {
 const NPX =
   "the service starts npx's copy of quorate, which npm may delete. Install quorate, then try again"
 
-export async function uninstall({ output, profile }: Context): Promise<void> {
+/** How long a service may take to end, in ms. launchd and Windows do not wait for that. */
+const SERVICE_ENDING_MS = 5_000
+const STILL_USED =
+  "quorate doesn't start by itself, but a process still uses the login here. `quorate doctor` names it."
+
+export async function uninstall({ output, profile, signal }: Context): Promise<void> {
   const removed = uninstallService(profile)
-  const ended = await endBackground(profile)
-  output.answer(
-    { installed: false, removed },
+  const ended = await endBackground(profile, signal)
+  const { hostLock } = profileDirectory(profile)
+  const isUsed =
+    existsSync(hostLock) &&
+    !(await waitUntilLockIsFree(hostLock, removed ? SERVICE_ENDING_MS : 0, signal))
+  const stopped =
     removed || ended
       ? "quorate has stopped, and no longer starts by itself."
-      : "quorate neither runs nor starts by itself.",
-  )
+      : "quorate neither runs nor starts by itself."
+  output.answer({ installed: false, removed }, isUsed ? STILL_USED : stopped)
 }
 
 export function status({ output, profile }: Context): void {
