@@ -49,7 +49,7 @@ test(
   async () => {
     const { broken, coverage } = await simulated(60, false, 101)
     // Only about one seed in 200 reaches the verdict `needs-lock`.
-    const rare = await runSeed(8_400_013)
+    const rare = await runSeed(8_400_043)
 
     expect([...broken, ...rare.violations]).toEqual([])
     expect(unreached({ ...coverage.reached, ...rare.reached })).toEqual([])
@@ -79,6 +79,14 @@ test(
     expect(coverage.counting).toBeGreaterThanOrEqual(60)
   },
 )
+
+test("a simulated application keeps a valid token when its wall clock is set", async () => {
+  // The clock of m2 is four hours slow when its process dates the tokens, and is then set right.
+  const steps = [47, 53, 55, 56, 62, 65]
+  const { violations } = await runSeed(788_976_381, undefined, undefined, steps)
+
+  expect(violations).toEqual([])
+})
 
 test("a run lists every exception, also one that it has not used", () => {
   const lines = coverageLines({ ...noCoverage(), exceptions: { eager: 3 } })

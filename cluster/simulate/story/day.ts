@@ -203,16 +203,17 @@ export class Day {
   async live(ms: number): Promise<void> {
     const endMs = this.world.scheduler.nowMs + ms
     while (this.world.scheduler.nowMs < endMs) {
-      for (const { coordinator } of this.world.members) this.#call(coordinator)
+      for (const member of this.world.members) this.#call(member)
       await this.run(Math.min(SETTLED_MS, endMs - this.world.scheduler.nowMs))
     }
   }
 
-  #call(coordinator: SimulatedCoordinator | null): void {
+  #call(member: SimulatedMember): void {
+    const { coordinator } = member
     const token = coordinator?.token()
     if (coordinator === null || token == null) return
-    const { epoch, expiresAtMs, generation } = token
-    const hasEnded = expiresAtMs <= this.wallMs
+    const { endsAtUptimeMs, epoch, generation } = token
+    const hasEnded = endsAtUptimeMs <= member.uptimeMs()
     this.world.ask(async () => {
       coordinator.used()
       if (hasEnded) coordinator.demand({ epoch, force: false, generation })

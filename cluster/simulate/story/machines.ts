@@ -231,7 +231,7 @@ export class Machines {
     const token = member.coordinator?.token()
     world.setRoute({ refused: 0 })
     world.network.heal()
-    return token?.accessToken === ended && (token?.expiresAtMs ?? 0) > member.wallMs()
+    return token?.accessToken === ended && (token?.endsAtUptimeMs ?? 0) > member.uptimeMs()
       ? `${nameOf(member)} gives out a token that ended hours ago, although its clock is right`
       : null
   }

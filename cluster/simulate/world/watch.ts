@@ -48,6 +48,8 @@ export interface SimulatedMember {
    */
   enter(admission: Uint8Array): void
   wallMs(): number
+  /** The time since the machine booted, in ms. It alone decides when a token expires. */
+  uptimeMs(): number
   /** The login on its disk. Null if it holds none. */
   savedLogin(): Promise<SavedLogin | null>
   /** Starts a process. With `isShortLived`, the process exits after one command. */
