@@ -1,6 +1,9 @@
 /**
  * A user's devices with the default options, used through the session as an application uses them.
  * A day is a list of steps. Nothing heals by itself, and the judge decides after every call.
+ *
+ * Only HTTP and the browser are replaced. The server has one grant or several, may revoke the
+ * previous access token, and may ignore the revocation of a replaced token.
  */
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"

@@ -3,10 +3,15 @@
  * received and sent, what the story did, and what callers got. It imports nothing, so it can't
  * share a mistake with the code that it judges. Its three rules have no exceptions:
  *
- * 1. No refresh token reaches the server twice, unless the story destroyed the first response.
+ * 1. No refresh token reaches the server twice, unless the story destroyed the first response or
+ *    delayed it by a minute.
  * 2. While the grant lives and a device has its newest token, every device gets a new token once
- *    the faults stop.
- * 3. After a logout or a removal has reached a device, it serves no older token.
+ *    the faults stop. Two devices with a storage witness must do so before they meet.
+ * 3. After a logout or a removal has reached a device with a working disk, it serves no older
+ *    token.
+ *
+ * The user of such a story accepts no risk, and never replaces a login that works because a device
+ * asks for that. Stories with released versions aren't judged, because those have known faults.
  *
  * `call-judge.ts` has the rules for what an application gets while the faults last.
  */
