@@ -35,6 +35,28 @@ test(
 )
 
 test(
+  "`reset` keeps a device whose refresh is in doubt, and says to wait",
+  { tags: "long" },
+  async () => {
+    const one = await lab({ dropReplyAfterCommit: 1 })
+    const { phone } = await deskAndPhone(one)
+    const refresh = one.start("token", "--force", ...phone.at)
+    const cause = async (): Promise<unknown> =>
+      (await one.json("status", ...phone.at)).value["cause"]
+    await expect.poll(cause).toBe("in_doubt")
+    for (const { ended, process } of [refresh, phone.host]) {
+      process.kill("SIGTERM")
+      await ended
+    }
+
+    const refused = await one.json("reset", "--yes", ...phone.at)
+
+    expect(refused).toMatchObject({ code: 6, value: { error: { code: "HOLDS_TURN" } } })
+    expect(errorOf(refused.value)["hint"]).toContain("that the refresh is over")
+  },
+)
+
+test(
   "`remove` without a running host waits until the removed member's tokens are replaced",
   { tags: "long" },
   async () => {
