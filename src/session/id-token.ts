@@ -25,15 +25,9 @@ export function validIdToken(
 ): IdToken | null {
   const idToken = token?.idToken ?? null
   if (idToken === null) return null
-  // The ID token has one expiry time by the wall clock and one by the uptime clock. As with access
-  // tokens, the earlier one counts.
-  const leftMs = Math.min(
-    idToken.expiresAtMs - clock.wallMs(),
-    idToken.endsAtUptimeMs - clock.uptimeMs(),
-  )
+  const leftMs = idToken.endsAtUptimeMs - clock.uptimeMs()
   if (leftMs <= 0 || leftMs < minTtlMs) return null
-  const expiresAt = Math.min(idToken.expiresAtMs, expiryDateMs(idToken, clock))
-  return { idToken: idToken.text, expiresAt }
+  return { idToken: idToken.text, expiresAt: expiryDateMs(idToken, clock) }
 }
 
 /** See `Session.idToken`. @param startedAt when the caller asked, on the uptime clock. */

@@ -1,7 +1,13 @@
-import { expect, test, vi } from "vitest"
+import { mkdirSync, readFileSync } from "node:fs"
+import { join } from "node:path"
 
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { MOVING_LOGIN_FILE, profileDirectory } from "../../src/io/machine/profile.ts"
 import { dropRefusedLogin, exportLogin, importLogin } from "../../src/plugin/handover.ts"
 import type { Session } from "../../src/session/types.ts"
+import { mockedServer, TOKENS } from "../helpers/mocked-server.ts"
+import { directory, open } from "../session/profiles.ts"
 
 const TARGET = { file: "tokens.json", at: "/refresh_token", standIn: "placeholder" }
 
@@ -14,4 +20,21 @@ test.each<[string, (session: Session) => Promise<void>]>([
 
   await expect(step(older as unknown as Session)).rejects.toMatchObject({ code: "RESTART_NEEDED" })
   expect([...older.login.mock.calls, ...older.logout.mock.calls]).toEqual([])
+})
+
+test("an exported token is dated by the wall clock as it is set now", async () => {
+  const { issuer } = await mockedServer(() => [200, TOKENS])
+  const profile = directory()
+  const session = await open({ profile, provider: { issuer, clientId: "app" } })
+  await session.login({ tokens: { ...TOKENS, expires_in: 3_600 } })
+  const { gatewayClients } = profileDirectory(profile)
+  mkdirSync(gatewayClients, { recursive: true })
+  vi.useFakeTimers({ now: Date.now() - 4 * 3_600_000, toFake: ["Date"] })
+  onTestFinished(() => void vi.useRealTimers())
+  const { expiresAt } = await session.getToken()
+
+  await exportLogin(session, TARGET)
+
+  const { tokens } = JSON.parse(readFileSync(join(gatewayClients, MOVING_LOGIN_FILE), "utf8"))
+  expect(tokens.expires_at).toBeCloseTo(expiresAt / 1_000, -1)
 })

@@ -1,9 +1,10 @@
 // The ID token of a login is kept when a refresh brings no new one. If there is no valid one, the
 // server is asked for it only once.
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { joinCluster, type Session, type SessionOptions } from "../../src/index.ts"
+import { readCachedToken } from "../../src/session/profile/cached-token.ts"
 import { type MockedServer, mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { directory, open } from "./profiles.ts"
 
@@ -110,4 +111,16 @@ test("the status names the account and its server in every process, even after a
   for (const one of [session, ipcClient]) {
     expect(one.status()).toMatchObject({ account: "ada", server: server.issuer })
   }
+})
+
+test("a saved ID token is used only while it is valid by both clocks", async () => {
+  const { profile, session } = await loggedIn(3_000)
+  await session.close()
+  const saved = async () => (await readCachedToken(profile))?.idToken(0)
+  expect(await saved()).toHaveProperty("idToken")
+
+  vi.useFakeTimers({ now: Date.now() + 3_600_000, toFake: ["Date"] })
+  onTestFinished(() => void vi.useRealTimers())
+
+  expect(await saved()).toBe(null)
 })

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest"
-import { remainingLifetimeMs } from "../../src/session/profile/cached-token.ts"
+import { obtainIdToken } from "../../src/session/id-token.ts"
+import { rebaseTokenExpiry, remainingLifetimeMs } from "../../src/session/profile/cached-token.ts"
 import { ClusterSession } from "../../src/session/session.ts"
 import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"
 import { FakeMember } from "../io/machine/fake-member.ts"
@@ -49,6 +50,24 @@ test.each([4 * HOUR, -4 * HOUR])(
   },
 )
 
+test.each([4 * HOUR, -4 * HOUR])(
+  "a valid ID token needs no refresh after the wall clock has jumped (%s ms)",
+  async (jump) => {
+    const { clock, coordinator, session, token } = machine()
+    const { endsAtUptimeMs, expiresAtMs } = token
+    coordinator.current = { ...token, idToken: { text: "id", endsAtUptimeMs, expiresAtMs } }
+
+    clock.jumpWall(jump)
+    const idToken = obtainIdToken(
+      { clock, coordinator, getToken: (one) => session.getToken(one) },
+      {},
+    )
+
+    expect(coordinator.heard).toEqual([])
+    expect(await idToken).toEqual({ idToken: "id", expiresAt: clock.wallMs() + 600_000 })
+  },
+)
+
 test("the member hears at most every 5 s that its token is used, but at once when a new token is used", async () => {
   const { scheduler, clock, coordinator, session, token } = machine()
 
@@ -88,4 +107,15 @@ test("a cached token is used only while it is valid by both the wall clock and t
 
   clock.jumpWall(-4 * HOUR)
   expect(remainingLifetimeMs(token, clock)).toBe(-100_000)
+})
+
+test("a saved ID token, and the token of another API, don't become valid again after a reboot", () => {
+  const { scheduler, token } = machine()
+  const other = { ...token, target: { scope: "notes" }, since: 1, lifetimeMs: 600_000 }
+  const saved = { ...token, idToken: { ...token, text: "id" }, others: [other] }
+  scheduler.runFor(HOUR)
+  const rebooted = memberClock(scheduler, { bootedAtMs: scheduler.nowMs })
+
+  const expired = { endsAtUptimeMs: 600_000 - HOUR }
+  expect(rebaseTokenExpiry(saved, rebooted)).toMatchObject({ idToken: expired, others: [expired] })
 })

@@ -201,3 +201,30 @@ describe("the last stage", () => {
     expect(describeStage(laptop.status()).button).toBeUndefined()
   })
 })
+
+describe("after the wall clock was set", () => {
+  test("the status dates the last token of a standby login by the new time", async () => {
+    const { home, laptop, leave } = await twoDevices()
+    await home.logInStandby(laptop)
+    await leave()
+    await home.getToken(laptop)
+    home.world.setRoute({ replyLost: 1 })
+    await home.getToken(laptop, { mode: "force", timeoutMs: 130_000 }).catch(() => {})
+    const { stopsAt = NaN } = laptop.status()
+
+    laptop.application.clock.jumpWall(4 * HOUR_MS)
+
+    expect(laptop.status().stopsAt).toBeCloseTo(stopsAt + 4 * HOUR_MS, -2)
+  })
+
+  test("a standby login that displaces the shared one still proves a single grant", async () => {
+    const { home, laptop, server } = await twoDevices()
+    laptop.application.clock.jumpWall(4 * HOUR_MS)
+    server.revoke(SHARED)
+
+    await home.logInStandby(laptop)
+    await home.finish(laptop.application.coordinator.verifyStandby(new AbortController().signal))
+
+    expect(laptop.status().singleGrant).toBe(true)
+  })
+})

@@ -4,7 +4,7 @@
  * so it stays right when the wall clock is set.
  */
 
-interface Expiry {
+export interface Expiry {
   /** By the wall clock as it was when the token arrived. */
   readonly expiresAtMs: number
   readonly endsAtUptimeMs: number

@@ -15,6 +15,7 @@ import {
   profileDirectory,
   refuseWindowsShare,
 } from "../../io/machine/profile.ts"
+import type { Expiry } from "../../core/base/expiry.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { type Coordinator, type CurrentToken, tokenFor } from "../../core/ports/coordinator.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
@@ -126,7 +127,7 @@ export function cachedToken(
   const best = (requirement: TokenRequirement): Token | null =>
     bestTokenWhileRateLimited(dated, left, requirement, systemClock)
   const idToken = (minTtlMs: number): IdToken | null =>
-    isSure ? validIdToken(token, systemClock, minTtlMs) : null
+    isSure ? validIdToken(rebaseTokenExpiry(token, systemClock), systemClock, minTtlMs) : null
   const cached = publicToken(dated, "cache", systemClock)
   const expiresAt = isSure ? cached.expiresAt : token.expiresAtMs
   return { ...cached, expiresAt, leftMs: left, isSure, best, idToken }
@@ -264,10 +265,7 @@ export function isOfThisBoot(kept: PersistedToken | null, clock: Pick<Clock, "bo
  * back by four hours, a token that expired three hours ago would seem valid again. If the result is
  * too low, the process asks the primary process, which knows the exact time.
  */
-export function remainingLifetimeMs(
-  token: Pick<CurrentToken, "endsAtUptimeMs" | "expiresAtMs">,
-  clock: Clock,
-): number {
+export function remainingLifetimeMs(token: Expiry, clock: Clock): number {
   const byWall = token.expiresAtMs - clock.wallMs()
   return Math.min(byWall, token.endsAtUptimeMs - clock.uptimeMs())
 }
@@ -288,12 +286,18 @@ export function decryptCachedToken(
 }
 
 /**
- * Returns the same token, with its expiry converted to the uptime clock of the machine's current
+ * Returns the same tokens, with each expiry converted to the uptime clock of the machine's current
  * run.
  */
 export function rebaseTokenExpiry(
   token: PersistedToken | null,
   clock: Clock,
 ): PersistedToken | null {
-  return token && { ...token, endsAtUptimeMs: clock.uptimeMs() + remainingLifetimeMs(token, clock) }
+  if (token === null) return null
+  const rebased = <T extends Expiry>(one: T): T => ({
+    ...one,
+    endsAtUptimeMs: clock.uptimeMs() + remainingLifetimeMs(one, clock),
+  })
+  const { idToken, others } = token
+  return { ...rebased(token), idToken: idToken && rebased(idToken), others: others?.map(rebased) }
 }

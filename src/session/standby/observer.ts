@@ -1,6 +1,7 @@
 /** Gathers the facts for the switch from both logins, and builds the status that callers see. */
 
 import { omitUndefined } from "../../core/base/defined.ts"
+import { expiryDateMs } from "../../core/base/expiry.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
 import { advise, allowsStandbyLogin } from "../../core/status/advice.ts"
@@ -79,7 +80,8 @@ export class Observer {
   status(shared: ClusterStatus): ClusterStatus {
     this.noteQuorum(shared)
     const { demands, selector, standby } = this.#parts
-    const token = selector.token()
+    const served = selector.token()
+    const token = served && { ...served, expiresAtMs: expiryDateMs(served, this.#options.clock) }
     const status = mergedStatus({
       shared,
       standby: standby.usable(shared)?.coordinator.status() ?? null,

@@ -27,7 +27,7 @@ export async function verifySharedLogin(
   if (!before.quorum || before.stage === "relogin") return
   // Imported tokens may have been invalid from the start, and an idle login may have ended since.
   const isProven = token.isOwn === true || token.generation > 1
-  const hasWorked = isProven && clock.wallMs() < token.expiresAtMs + RECENT_MS
+  const hasWorked = isProven && clock.uptimeMs() < token.endsAtUptimeMs + RECENT_MS
   const { epoch, generation } = token
   shared.demand({ epoch, generation, force: true })
   await waitUntil(shared, signal, REFRESH_MS, (now) => {
