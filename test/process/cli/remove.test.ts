@@ -2,6 +2,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
+import { untilUnused } from "../../helpers/folders.ts"
 import { deskAndPhone, runningDevices } from "./devices.ts"
 import { type JsonObject, lab } from "./quorate.ts"
 
@@ -48,6 +49,7 @@ test(
       process.kill("SIGTERM")
       await ended
     }
+    await untilUnused(phone.at[1])
 
     const refused = await one.json("reset", "--yes", ...phone.at)
 
