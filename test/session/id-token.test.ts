@@ -4,6 +4,7 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { joinCluster, type Session, type SessionOptions } from "../../src/index.ts"
+import { systemClock } from "../../src/io/machine/clock.ts"
 import { readCachedToken } from "../../src/session/profile/cached-token.ts"
 import { type MockedServer, mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { directory, open } from "./profiles.ts"
@@ -123,4 +124,25 @@ test("a saved ID token is used only while it is valid by both clocks", async () 
   onTestFinished(() => void vi.useRealTimers())
 
   expect(await saved()).toBe(null)
+})
+
+test("after a restart with an old clock, an ID token that outlived its access token is replaced", async () => {
+  let aheadMs = 0
+  const date = () => ({ date: new Date(Date.now() + aheadMs).toUTCString() })
+  const server = await mockedServer(
+    () => [200, { ...TOKENS, id_token: idToken(server.issuer, 10_000) }, date()],
+    () => ({}),
+    date,
+  )
+  const boot = vi.spyOn(systemClock, "bootId").mockReturnValue("first")
+  const profile = directory()
+  const before = await open({ profile, provider: { issuer: server.issuer, clientId: "app" } })
+  await before.login({ ...TOKENS, expires_in: 0, id_token: idToken(server.issuer, 3_000) })
+  await before.close()
+  aheadMs = 7_200_000
+  boot.mockReturnValue("second")
+
+  const found = await (await open({ profile })).idToken()
+
+  expect(found.idToken).toBe(idToken(server.issuer, 10_000))
 })

@@ -54,8 +54,9 @@ export async function learnTimeAfterBoot(options: TimeAfterBootOptions): Promise
  * needed, because the next refresh tells the time as well.
  */
 function seemsValid(kept: PersistedToken): boolean {
-  const { others = [] } = kept
-  return [kept, ...others].some((token) => remainingLifetimeMs(token, systemClock) > 0)
+  const { idToken, others = [] } = kept
+  const tokens = [kept, idToken, ...others]
+  return tokens.some((token) => token != null && remainingLifetimeMs(token, systemClock) > 0)
 }
 
 function timeOut(): Promise<null> {
