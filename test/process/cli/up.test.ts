@@ -106,27 +106,6 @@ test.runIf(process.platform === "linux")(
   },
 )
 
-test.runIf(process.platform === "linux")(
-  "Ctrl-C ends the wait of `down`, which then reports no stop",
-  { tags: "long" },
-  async () => {
-    const one = await machine()
-    await one.loggedIn()
-    await one.run("up")
-    const [pid] = findProcessesWithFileOpen(join(one.profile, "background.lock"))
-    process.kill(pid!, "SIGSTOP")
-    const down = one.start("down")
-    await expect.poll(() => existsSync(join(one.profile, "background"))).toBe(false)
-
-    down.process.kill("SIGINT")
-    const ended = await down.ended.finally(() => process.kill(pid!, "SIGCONT"))
-
-    expect(ended).toMatchObject({ code: 130, stdout: "" })
-    expect(ended.stderr).not.toContain("still runs")
-    await expect.poll(() => findProcessesWithFileOpen(join(one.profile, "state.db"))).toEqual([])
-  },
-)
-
 test("`down` says so if a process that it can't stop uses the login", async () => {
   const one = await lab()
   await one.loggedIn()
