@@ -2,4 +2,4 @@
 
 export { cachedToken, readCachedToken, readStoredLogin } from "../session/profile/cached-token.ts"
 export type { StoredLogin } from "../session/profile/cached-token.ts"
-export { tokenFits } from "../session/token-match.ts"
+export { tokenFits } from "../session/tokens/token-match.ts"

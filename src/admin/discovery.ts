@@ -2,4 +2,4 @@
 
 export { createMdnsResponder, queryMdns } from "../io/network/mdns.ts"
 export type { ReportedAddresses } from "../io/network/peer-addresses.ts"
-export { localDiscovery } from "../session/discovery.ts"
+export { localDiscovery } from "../session/devices/discovery.ts"

@@ -2,4 +2,4 @@
 
 export { outdatedError } from "../core/refresh/state/levels.ts"
 export { loginPageErrorHint } from "../session/login/redirect-inbox.ts"
-export { errorThatEndsWait } from "../session/token-errors.ts"
+export { errorThatEndsWait } from "../session/tokens/token-errors.ts"

@@ -5,4 +5,4 @@ export { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/m
 export { HYBRID_MEMBERS_MAX } from "../core/refresh/state/token-keys.ts"
 export type { Capability } from "../core/refresh/types.ts"
 export { fingerprint } from "../io/crypto/member-key.ts"
-export { membersWithUnknownInviter } from "../session/remove-invited.ts"
+export { membersWithUnknownInviter } from "../session/devices/remove-invited.ts"

@@ -8,7 +8,7 @@ import type { Coordinator } from "../core/ports/coordinator.ts"
 import { assembleMember } from "./assemble.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
 import type { Member } from "./member.ts"
-import { TakeOverCommand } from "./take-over.ts"
+import { TakeOverCommand } from "./login/take-over.ts"
 import type { MemberOptions, StorageWitnessLink } from "./types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */

@@ -11,7 +11,7 @@ import {
   type DerivedStage,
   type StageView,
 } from "../core/status/status.ts"
-import { WaitingCallers } from "./waiting-callers.ts"
+import { WaitingCallers } from "./login/waiting-callers.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Demand, LockNumber } from "../core/refresh/types.ts"
 import type { Clock } from "../core/ports/clock.ts"

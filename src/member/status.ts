@@ -45,7 +45,7 @@ import {
   predictOutlookIfClosed,
   type OutlookView,
 } from "../core/status/if-closed.ts"
-import type { ClusterLogin } from "./cluster-login.ts"
+import type { ClusterLogin } from "./login/cluster-login.ts"
 import type { Membership } from "./membership/membership.ts"
 import type { ReplicatedLog } from "./raft/replicated-log.ts"
 import type { StateMachine } from "./state/state-machine.ts"

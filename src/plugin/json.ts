@@ -1,4 +1,4 @@
 /** For packages: the JSON forms of a status and a token. */
 
-export { memberJson, statusJson, tokenJson, unixSeconds } from "../session/json.ts"
-export type { JsonObject, JsonValue } from "../session/json.ts"
+export { memberJson, statusJson, tokenJson, unixSeconds } from "../session/status/json.ts"
+export type { JsonObject, JsonValue } from "../session/status/json.ts"

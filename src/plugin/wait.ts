@@ -6,4 +6,4 @@ export {
   isReady,
   waitUntil,
   waitUntilCaughtUp,
-} from "../session/wait-for-status.ts"
+} from "../session/status/wait-for-status.ts"

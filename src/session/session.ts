@@ -28,10 +28,10 @@ import type { BucketKeys } from "../core/ports/witness-storage.ts"
 import type { Epoch } from "../core/refresh/types.ts"
 import type { Coordinator, CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
 import { checkGetTokenOptions, checkLoginOptions, parseSignalOption } from "./check-options.ts"
-import type { ServedInvitation } from "./device-types.ts"
+import type { ServedInvitation } from "./devices/device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
 import { keepAliveDuring, raceWithAbort } from "./keep-alive.ts"
-import { obtainIdToken } from "./id-token.ts"
+import { obtainIdToken } from "./tokens/id-token.ts"
 import type * as InteractiveLogin from "./login/log-in.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
 import { hasStoredLogin } from "./login/stored-login.ts"
@@ -44,13 +44,13 @@ import {
   completeProviderOptions,
 } from "./login/provider.ts"
 import type { KnownProvider } from "./profile/inspect.ts"
-import { removeAbsent } from "./remove-absent.ts"
-import { membersWithUnknownInviter, removeInvited } from "./remove-invited.ts"
+import { removeAbsent } from "./devices/remove-absent.ts"
+import { membersWithUnknownInviter, removeInvited } from "./devices/remove-invited.ts"
 import { SharedCalls } from "./shared-calls.ts"
 import type { FallbackCoordinator } from "./standby/coordinator.ts"
-import { loginRequired } from "./token-errors.ts"
-import { TokenSession } from "./tokens.ts"
-import { publicToken } from "./token-types.ts"
+import { loginRequired } from "./tokens/token-errors.ts"
+import { TokenSession } from "./tokens/tokens.ts"
+import { publicToken } from "./tokens/token-types.ts"
 import type {
   EnsureLoginOptions,
   GetTokenOptions,
@@ -69,8 +69,8 @@ import type {
   Session,
   Token,
 } from "./types.ts"
-import { waitUntilCaughtUp } from "./wait-for-status.ts"
-import { waitForFirstVotes, waitForWitness } from "./witness-setup.ts"
+import { waitUntilCaughtUp } from "./status/wait-for-status.ts"
+import { waitForFirstVotes, waitForWitness } from "./devices/witness-setup.ts"
 
 export interface SessionDependencies {
   readonly coordinator: Coordinator

@@ -10,20 +10,20 @@ import type { Newcomer, RecoverPreview } from "../core/ports/commands.ts"
 import type { AttemptEvent, ClusterStatus } from "../core/ports/coordinator.ts"
 import type { WriteLog } from "../core/ports/log.ts"
 import type { ProviderChange } from "../io/wire/options/session.ts"
-import type { Token, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
+import type { Token, GetTokenOptions, IdToken, IdTokenOptions } from "./tokens/token-types.ts"
 import type {
   EnsureLoginOptions,
   LoginOptions,
   LogoutOptions,
   ServerTokens,
-} from "./login-types.ts"
+} from "./login/login-types.ts"
 import type {
   InviteOptions,
   OpenInvitation,
   RemovalOptions,
   Removal,
   RecoverOptions,
-} from "./device-types.ts"
+} from "./devices/device-types.ts"
 
 export type { Newcomer, RecoverPreview, RespondingMember } from "../core/ports/commands.ts"
 export type {
@@ -42,14 +42,20 @@ export type {
   ProviderOptions,
   SessionOptions,
 } from "../io/wire/options/session.ts"
-export type { Token, UnmetOption, GetTokenOptions, IdToken, IdTokenOptions } from "./token-types.ts"
+export type {
+  Token,
+  UnmetOption,
+  GetTokenOptions,
+  IdToken,
+  IdTokenOptions,
+} from "./tokens/token-types.ts"
 export type {
   EnsureLoginOptions,
   LoginStep,
   LoginOptions,
   LogoutOptions,
   ServerTokens,
-} from "./login-types.ts"
+} from "./login/login-types.ts"
 export type {
   Joiner,
   PairingAttempt,
@@ -63,7 +69,7 @@ export type {
   InvitedMember,
   Removal,
   RecoverOptions,
-} from "./device-types.ts"
+} from "./devices/device-types.ts"
 
 /**
  * Options for an application that isn't a cluster member. It gets access tokens, and nothing else,

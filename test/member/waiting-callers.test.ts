@@ -3,7 +3,7 @@
 import { expect, test } from "vitest"
 
 import type { CurrentToken } from "../../src/core/ports/coordinator.ts"
-import { WaitingCallers } from "../../src/member/waiting-callers.ts"
+import { WaitingCallers } from "../../src/member/login/waiting-callers.ts"
 
 const token = (generation: number) => ({ epoch: 1, generation }) as CurrentToken
 const demand = (generation: number) => ({ epoch: 1, generation, force: false })

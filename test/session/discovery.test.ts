@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { rendezvous } from "../../src/io/machine/local-addresses.ts"
 import { createMdnsResponder, queryMdns } from "../../src/io/network/mdns.ts"
-import { discovery, type Lan } from "../../src/session/discovery.ts"
+import { discovery, type Lan } from "../../src/session/devices/discovery.ts"
 import { memoryStorage } from "../../cluster/simulate/world/storage.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { optionsOf, startMember, testMember, until } from "../io/network/members.ts"

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
 import { statusFromGateway } from "../../packages/remote/src/gateway/connection.ts"
-import { statusJson, tokenJson, unixSeconds } from "../../src/session/json.ts"
+import { statusJson, tokenJson, unixSeconds } from "../../src/session/status/json.ts"
 import { SETTLED, TOKEN } from "../../packages/cli/test/samples.ts"
 
 test("times in JSON are whole Unix seconds, rounded down, or null", () => {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest"
 
 import type { Coordinator, MemberStatus } from "../../src/core/ports/coordinator.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import { removeAbsent } from "../../src/session/remove-absent.ts"
+import { removeAbsent } from "../../src/session/devices/remove-absent.ts"
 import type { RecoverOptions, RecoverPreview } from "../../src/session/types.ts"
 
 const member = (name: string, capability: MemberStatus["capability"] = "full"): MemberStatus => ({

@@ -2,7 +2,10 @@
 
 import { expect, test } from "vitest"
 
-import { membersWithUnknownInviter, removeInvited } from "../../src/session/remove-invited.ts"
+import {
+  membersWithUnknownInviter,
+  removeInvited,
+} from "../../src/session/devices/remove-invited.ts"
 import type { RemovalOptions } from "../../src/session/types.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest"
-import { obtainIdToken } from "../../src/session/id-token.ts"
+import { obtainIdToken } from "../../src/session/tokens/id-token.ts"
 import { rebaseTokenExpiry, remainingLifetimeMs } from "../../src/session/profile/cached-token.ts"
 import { ClusterSession } from "../../src/session/session.ts"
 import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"

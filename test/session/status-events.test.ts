@@ -10,7 +10,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 import { type ClusterStatus, describeStage, joinCluster, type Session } from "../../src/index.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import { StatusFeed } from "../../src/session/status-feed.ts"
+import { StatusFeed } from "../../src/session/status/status-feed.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 const listen = ["127.0.0.1:0"]

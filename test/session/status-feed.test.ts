@@ -4,7 +4,7 @@ import { ChangeNotifier } from "../../src/core/base/announcer.ts"
 import type { ClusterStatus } from "../../src/core/ports/coordinator.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import { StatusFeed } from "../../src/session/status-feed.ts"
+import { StatusFeed } from "../../src/session/status/status-feed.ts"
 
 test("the messages of one refresh cost a subscriber one read of the status", () => {
   vi.useFakeTimers()

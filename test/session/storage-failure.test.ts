@@ -6,7 +6,7 @@ import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import { mayCommit } from "../../src/session/process/commit-kept.ts"
-import { loginNotCommitted, timedOut } from "../../src/session/token-errors.ts"
+import { loginNotCommitted, timedOut } from "../../src/session/tokens/token-errors.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
 
 const VOTER = { role: "voter", capability: "full", generation: 1, lastSeen: 1 } as const

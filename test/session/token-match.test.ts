@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { tokenFits } from "../../src/session/token-match.ts"
+import { tokenFits } from "../../src/session/tokens/token-match.ts"
 
 test("a token is returned if it is valid for long enough and was not rejected", () => {
   // The SHA-256 of "at-3".

@@ -4,7 +4,11 @@ import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
-import { areVotesComing, setupState, waitForWitness } from "../../src/session/witness-setup.ts"
+import {
+  areVotesComing,
+  setupState,
+  waitForWitness,
+} from "../../src/session/devices/witness-setup.ts"
 
 /** The desk leads, and is connected to the laptop and the storage. */
 function statusWith(role: "learner" | "voter"): ClusterStatus {

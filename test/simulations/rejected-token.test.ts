@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest"
 import { memberClock } from "../../cluster/simulate/world/clock.ts"
 import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
-import { TokenSession } from "../../src/session/tokens.ts"
+import { TokenSession } from "../../src/session/tokens/tokens.ts"
 import type { GetTokenOptions } from "../../src/session/types.ts"
 import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
 

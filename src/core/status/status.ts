@@ -35,7 +35,7 @@ export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogi
  */
 export type StageCause = string | null
 
-/** The time in which callers can't use the token. See `member/waiting-callers.ts`. */
+/** The time in which callers can't use the token. See `member/login/waiting-callers.ts`. */
 export interface CallerWait {
   readonly sinceMs: number
   /** When the wait ends unless a caller demands a token again. */

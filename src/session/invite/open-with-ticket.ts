@@ -12,8 +12,8 @@ import { openSession } from "../process/open-profile.ts"
 import { isInClusterOf } from "../profile/inspect.ts"
 import { hasLeft } from "../profile/joinable.ts"
 import type { ClusterStatus, JoinClusterOptions, Session, SessionOptions } from "../types.ts"
-import { CATCHING_UP_MS, isReady, waitUntil } from "../wait-for-status.ts"
-import { waitForFirstVotes } from "../witness-setup.ts"
+import { CATCHING_UP_MS, isReady, waitUntil } from "../status/wait-for-status.ts"
+import { waitForFirstVotes } from "../devices/witness-setup.ts"
 import { hasJoinedWith, joinCluster } from "./join.ts"
 
 /** How long to wait for another process that may be joining with the same ticket, in ms. */

@@ -10,7 +10,7 @@ import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
-import type { ServedInvitation } from "../device-types.ts"
+import type { ServedInvitation } from "../devices/device-types.ts"
 
 const TICKETS_MAX = 8
 

@@ -6,7 +6,7 @@
 import { isQuorateError } from "../../core/base/errors.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { raceWithAbort } from "../keep-alive.ts"
-import { isReady, waitUntil } from "../wait-for-status.ts"
+import { isReady, waitUntil } from "../status/wait-for-status.ts"
 
 type Cluster = Pick<Coordinator, "catchUp" | "clock" | "confirmState" | "status">
 

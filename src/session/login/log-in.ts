@@ -23,12 +23,12 @@ import {
   sharedLoginChanged,
   standbyScope,
 } from "../standby/matching.ts"
-import { loginNotCommitted } from "../token-errors.ts"
+import { loginNotCommitted } from "../tokens/token-errors.ts"
 import type { LoginOptions } from "../types.ts"
 import { requestedAccess, assertTargetsSupported } from "./given-tokens.ts"
 import { type AttemptDependencies, authorize, requestsOf } from "./authorize.ts"
 import { confirmState, findQuorum } from "./confirm-state.ts"
-import { waitUntil } from "../wait-for-status.ts"
+import { waitUntil } from "../status/wait-for-status.ts"
 
 export interface LogInDependencies extends AttemptDependencies {
   /** The authorization server and the client, as far as this device knows them. */

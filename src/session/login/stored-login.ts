@@ -4,9 +4,9 @@ import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/statu
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
-import { demandLogin } from "../demand-login.ts"
-import { quorumNotFound, timedOut } from "../token-errors.ts"
-import { waitUntil } from "../wait-for-status.ts"
+import { demandLogin } from "../tokens/demand-login.ts"
+import { quorumNotFound, timedOut } from "../tokens/token-errors.ts"
+import { waitUntil } from "../status/wait-for-status.ts"
 
 /** How long a sole voter may take to apply its own log after a start, in ms. */
 const OWN_LOG_MS = 3_000

@@ -15,7 +15,7 @@ import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import { openKey } from "../profile/settings.ts"
 import { parentProfile } from "../standby/files.ts"
 import type { Session } from "../types.ts"
-import { isAnotherConnected } from "../wait-for-status.ts"
+import { isAnotherConnected } from "../status/wait-for-status.ts"
 import { openSession } from "./open-profile.ts"
 
 const LOOK_MS = 50

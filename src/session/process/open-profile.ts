@@ -41,7 +41,7 @@ import {
   type PersistedToken,
   decryptCachedToken,
 } from "../profile/cached-token.ts"
-import { logEvents } from "../log-events.ts"
+import { logEvents } from "../status/log-events.ts"
 import {
   hasRecord,
   notInitialized,
@@ -54,7 +54,7 @@ import {
 import { ClusterSession } from "../session.ts"
 import { FallbackCoordinator } from "../standby/coordinator.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
-import type { ServedInvitation } from "../device-types.ts"
+import type { ServedInvitation } from "../devices/device-types.ts"
 import type * as InvitePart from "../invite/invite.ts"
 import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"

@@ -30,7 +30,7 @@ import {
 } from "../../core/ports/coordinator.ts"
 import { clusterFacts } from "../../core/standby/cluster-state.ts"
 import { sameToken } from "../../member/remote/ipc-client.ts"
-import { isDemandUnmet } from "../../member/waiting-callers.ts"
+import { isDemandUnmet } from "../../member/login/waiting-callers.ts"
 import { OpenDemands } from "./demands.ts"
 import { StandbyKeepAlive } from "./idle-use.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"

@@ -9,7 +9,7 @@ import {
   CONNECT_FIRST_MS,
   FALL_BACK_AFTER_MS,
 } from "../../core/standby/switch.ts"
-import { isDemandUnmet } from "../../member/waiting-callers.ts"
+import { isDemandUnmet } from "../../member/login/waiting-callers.ts"
 
 /** If a clock jumps or a timer is late by more than this, the machine has slept, in ms. */
 const SLEEP_MS = 10_000

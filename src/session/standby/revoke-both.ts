@@ -1,6 +1,6 @@
 /**
  * Revokes the standby login together with the shared one. The member keeps both refresh tokens
- * until the server has confirmed (`member/revocation.ts`).
+ * until the server has confirmed (`member/login/revocation.ts`).
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"

@@ -4,7 +4,7 @@
  */
 
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
-import { waitUntil } from "../wait-for-status.ts"
+import { waitUntil } from "../status/wait-for-status.ts"
 import { compareLoginsAndSaveFinding } from "./findings.ts"
 import type { StandbyOptions } from "./login.ts"
 

@@ -3,7 +3,7 @@ import { expect, test } from "vitest"
 import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../../src/io/wire/status-fields.ts"
-import { TokenWait } from "../../../src/session/token-wait.ts"
+import { TokenWait } from "../../../src/session/tokens/token-wait.ts"
 
 const VERSION = { epoch: 1, generation: 2 }
 const CAUSE = "invalid_request"

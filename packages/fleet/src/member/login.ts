@@ -30,7 +30,7 @@ import type {
 } from "#internal/core/ports/coordinator"
 import type { StoreRecord } from "../stores/fleet-store.ts"
 import type { TokenEndpoint } from "#internal/core/ports/token-endpoint"
-import { type LoginOwner, LoginRunner } from "#internal/member/login-runner"
+import { type LoginOwner, LoginRunner } from "#internal/member/login/login-runner"
 import { Proposals, type SharedLog } from "#internal/member/raft/proposals"
 import { RefreshPlanner } from "#internal/core/refresh/planner/planner"
 import { refreshPolicyOf } from "#internal/core/refresh/planner/refresh-policy"

@@ -12,7 +12,7 @@ import { readFollowedFile, watchFollowedFile } from "#files/followed-file"
 import { OtherToolCoordinator, type ToolToken } from "./coordinator.ts"
 import { containsAccessToken, readBorrowedToken } from "./token.ts"
 import { parseLogOption, parseOriginsOption, wrongOptions } from "#internal/session/check-options"
-import { logEvents } from "#internal/session/log-events"
+import { logEvents } from "#internal/session/status/log-events"
 import { ClusterSession } from "#internal/session/session"
 import type { FollowedTool, Session } from "#api/types"
 

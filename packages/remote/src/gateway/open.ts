@@ -10,7 +10,7 @@ import { gatewayAddressProblem, type GatewayAddress } from "./connection.ts"
 import { GatewayCoordinator } from "./coordinator.ts"
 import { parseLogOption, parseOriginsOption, wrongOptions } from "#internal/session/check-options"
 import { keepAliveDuring } from "#internal/session/keep-alive"
-import { logEvents } from "#internal/session/log-events"
+import { logEvents } from "#internal/session/status/log-events"
 import { ClusterSession } from "#internal/session/session"
 import type { Session } from "#api/types"
 

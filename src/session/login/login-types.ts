@@ -1,8 +1,8 @@
 /** The types of `login` and `logout`. */
 
-import type { TargetOptions } from "../core/oauth/targets.ts"
-import type { TokenResponse } from "../core/oauth/types.ts"
-import type { LoginEnd } from "../core/ports/redirect.ts"
+import type { TargetOptions } from "../../core/oauth/targets.ts"
+import type { TokenResponse } from "../../core/oauth/types.ts"
+import type { LoginEnd } from "../../core/ports/redirect.ts"
 
 /** A step of an interactive login. `console.log` prints it as a sentence. */
 export type LoginStep =

@@ -3,31 +3,31 @@
  * that a quorum commits. If two of them compete, core/refresh/state/apply.ts decides.
  */
 
-import { QuorateError, deviceRemovedError } from "../core/base/errors.ts"
-import { fitsInLogEntry } from "../core/oauth/answers/tokens.ts"
-import type { RefreshParameters, ProviderSettings } from "../core/oauth/types.ts"
-import type { LoginVerdict } from "../core/refresh/logout-record.ts"
-import { wasRemoved } from "../core/refresh/state/members.ts"
-import { throwIfForbiddenHere } from "../core/status/permissions.ts"
+import { QuorateError, deviceRemovedError } from "../../core/base/errors.ts"
+import { fitsInLogEntry } from "../../core/oauth/answers/tokens.ts"
+import type { RefreshParameters, ProviderSettings } from "../../core/oauth/types.ts"
+import type { LoginVerdict } from "../../core/refresh/logout-record.ts"
+import { wasRemoved } from "../../core/refresh/state/members.ts"
+import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import {
   previewTakeOver,
   type TakeOverFacts,
   type TakeOverPreview,
-} from "../core/status/takeover-risk.ts"
-import type { ClusterState, Epoch, Lineage, MemberId, TokenPair } from "../core/refresh/types.ts"
-import type { LoginTokens } from "../core/ports/commands.ts"
-import type { CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
-import type { Crypto, Identity } from "../core/ports/crypto.ts"
-import type { LoginNotesStore } from "../core/ports/login-notes.ts"
-import type { SharedPrograms } from "../core/ports/shared-programs.ts"
-import { differingSetting } from "../io/wire/options/settings.ts"
-import { supportsIdempotencySecret } from "./compat/idempotency-secret.ts"
-import type { Proposals } from "./raft/proposals.ts"
-import { type AccessBox, trimTokensToFit, newFacts } from "./state/access-box.ts"
-import { encryptTokenPair } from "./state/encrypted-tokens.ts"
-import { lineagesToRemember, isKnownLogin } from "./state/known-login.ts"
-import { serializeRefreshSecret } from "./state/refresh-secret.ts"
-import { clientSecretEncryptionContext, type StateMachine } from "./state/state-machine.ts"
+} from "../../core/status/takeover-risk.ts"
+import type { ClusterState, Epoch, Lineage, MemberId, TokenPair } from "../../core/refresh/types.ts"
+import type { LoginTokens } from "../../core/ports/commands.ts"
+import type { CurrentToken, MemberStatus } from "../../core/ports/coordinator.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
+import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
+import { differingSetting } from "../../io/wire/options/settings.ts"
+import { supportsIdempotencySecret } from "../compat/idempotency-secret.ts"
+import type { Proposals } from "../raft/proposals.ts"
+import { type AccessBox, trimTokensToFit, newFacts } from "../state/access-box.ts"
+import { encryptTokenPair } from "../state/encrypted-tokens.ts"
+import { lineagesToRemember, isKnownLogin } from "../state/known-login.ts"
+import { serializeRefreshSecret } from "../state/refresh-secret.ts"
+import { clientSecretEncryptionContext, type StateMachine } from "../state/state-machine.ts"
 
 /** What this device knows about logouts that the log may lack. See `local-logout.ts`. */
 export interface LogoutView {

@@ -7,17 +7,17 @@
  * and refresh/run-effects.ts performs.
  */
 
-import type { Entry } from "../core/raft/types.ts"
-import type { SignedEntry } from "../core/refresh/state/apply-signed.ts"
-import type { MemberId, ResultEntry } from "../core/refresh/types.ts"
+import type { Entry } from "../../core/raft/types.ts"
+import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
+import type { MemberId, ResultEntry } from "../../core/refresh/types.ts"
 import type { LocalLogout } from "./local-logout.ts"
 import type { LoginRunner } from "./login-runner.ts"
 import type { ClusterLogout } from "./logout.ts"
-import type { ReplicatedLog } from "./raft/replicated-log.ts"
-import { isPairFromRemovedMember, type PostRemovalResults } from "./refresh/final-results.ts"
-import type { PeerCheck } from "./refresh/peer-check.ts"
+import type { ReplicatedLog } from "../raft/replicated-log.ts"
+import { isPairFromRemovedMember, type PostRemovalResults } from "../refresh/final-results.ts"
+import type { PeerCheck } from "../refresh/peer-check.ts"
 import type { PendingRevocations } from "./revocation.ts"
-import type { AppliedEntry } from "./state/state-machine.ts"
+import type { AppliedEntry } from "../state/state-machine.ts"
 
 export interface ClusterLoginOptions {
   /** Plans and performs the refreshes, and serves the callers. */

@@ -1,6 +1,6 @@
 /** Lets a caller that has no token to name make its member try the storage witness again. */
 
-import type { Coordinator } from "../core/ports/coordinator.ts"
+import type { Coordinator } from "../../core/ports/coordinator.ts"
 
 /**
  * After a failure, an idle member leaves the storage alone, although it may have a login from

@@ -1,10 +1,10 @@
 /** Follows the setup of a storage witness, from the check of the storage until it votes. */
 
-import { QuorateError } from "../core/base/errors.ts"
-import { isStorageWitness } from "../core/refresh/state/member-id.ts"
-import { advise, hasVotingStorage } from "../core/status/advice.ts"
-import type { ClusterStatus, Session } from "./types.ts"
-import { isAnotherConnected, waitUntil } from "./wait-for-status.ts"
+import { QuorateError } from "../../core/base/errors.ts"
+import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
+import { advise, hasVotingStorage } from "../../core/status/advice.ts"
+import type { ClusterStatus, Session } from "../types.ts"
+import { isAnotherConnected, waitUntil } from "../status/wait-for-status.ts"
 
 /** The admission and the changes of the voters take several writes to the storage, in ms. */
 const SETUP_MS = 60_000

@@ -6,55 +6,55 @@
  * parts in `refresh/` from them.
  */
 
-import { Announcer, ChangeNotifier } from "../core/base/announcer.ts"
-import type { QuorateError } from "../core/base/errors.ts"
-import type { Random } from "../core/base/random.ts"
-import type { TokenTarget } from "../core/oauth/targets.ts"
-import type { Crypto, Identity } from "../core/ports/crypto.ts"
-import type { Log } from "../core/ports/log.ts"
-import type { LoginNotesStore } from "../core/ports/login-notes.ts"
-import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
-import type { SharedPrograms } from "../core/ports/shared-programs.ts"
-import type { SendExchange } from "../core/ports/token-endpoint.ts"
-import type { MessageSender } from "../core/ports/transport.ts"
-import type { ProposalEnd } from "../core/raft/types.ts"
-import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
-import type { PlannerInput } from "../core/refresh/planner/types.ts"
-import type { QueueRank } from "../core/refresh/planner/schedule.ts"
-import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
+import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
+import type { QuorateError } from "../../core/base/errors.ts"
+import type { Random } from "../../core/base/random.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { Log } from "../../core/ports/log.ts"
+import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
+import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
+import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
+import type { SendExchange } from "../../core/ports/token-endpoint.ts"
+import type { MessageSender } from "../../core/ports/transport.ts"
+import type { ProposalEnd } from "../../core/raft/types.ts"
+import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
+import type { PlannerInput } from "../../core/refresh/planner/types.ts"
+import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type {
   ClusterState,
   ClockReadings,
   TokenPair,
   Demand,
   MemberId,
-} from "../core/refresh/types.ts"
-import type { Clock } from "../core/ports/clock.ts"
+} from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import type {
   ClusterStatus,
   CoordinatorEvent,
   CurrentToken,
   MemberStatus,
-} from "../core/ports/coordinator.ts"
+} from "../../core/ports/coordinator.ts"
 import { ServedToken } from "./current-token.ts"
-import { logApplied, logPlannerInput, logRetry } from "./log.ts"
+import { logApplied, logPlannerInput, logRetry } from "../log.ts"
 import { LoginCommands, type LogoutView } from "./login.ts"
-import type { Peers } from "./raft/peers.ts"
-import type { Proposals, SharedLog } from "./raft/proposals.ts"
-import { LockWatch } from "./refresh/lock-watch.ts"
-import { JournalCleanup, JournalReader } from "./refresh/records.ts"
-import { ResultBuilder } from "./refresh/result.ts"
-import { EffectRunner } from "./refresh/run-effects.ts"
-import type { PeerKnowledge, RestoredDisk, SendGate } from "./refresh/send-gate.ts"
-import { OfflineSender } from "./refresh/send-offline.ts"
-import { RefreshSender } from "./refresh/send.ts"
-import { TargetRenewals } from "./refresh/target-renewals.ts"
-import { Targets } from "./refresh/targets.ts"
-import { wakeUpTimer } from "./refresh/wake-up.ts"
-import type { AppliedEntry, StateMachine } from "./state/state-machine.ts"
-import { type StageInput, type StageSince, StatusChanges } from "./status-changes.ts"
-import type { ServerClock } from "./time/server-clock.ts"
-import type { CurrentEndpoint } from "./types.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { Proposals, SharedLog } from "../raft/proposals.ts"
+import { LockWatch } from "../refresh/lock-watch.ts"
+import { JournalCleanup, JournalReader } from "../refresh/records.ts"
+import { ResultBuilder } from "../refresh/result.ts"
+import { EffectRunner } from "../refresh/run-effects.ts"
+import type { PeerKnowledge, RestoredDisk, SendGate } from "../refresh/send-gate.ts"
+import { OfflineSender } from "../refresh/send-offline.ts"
+import { RefreshSender } from "../refresh/send.ts"
+import { TargetRenewals } from "../refresh/target-renewals.ts"
+import { Targets } from "../refresh/targets.ts"
+import { wakeUpTimer } from "../refresh/wake-up.ts"
+import type { AppliedEntry, StateMachine } from "../state/state-machine.ts"
+import { type StageInput, type StageSince, StatusChanges } from "../status-changes.ts"
+import type { ServerClock } from "../time/server-clock.ts"
+import type { CurrentEndpoint } from "../types.ts"
 
 /** The member that runs a login, or the process of a fleet. */
 export interface LoginOwner {

@@ -1,12 +1,12 @@
 /** The types of `getToken` and `idToken`: their options, and the tokens that they return. */
 
-import { expiryDateMs } from "../core/base/expiry.ts"
-import type { TokenTarget } from "../core/oauth/targets.ts"
-import type { Clock } from "../core/ports/clock.ts"
-import type { CurrentToken } from "../core/ports/coordinator.ts"
-import type { UnmetOption } from "../core/refresh/token-request.ts"
-import { bound } from "../io/http/authorization.ts"
-import { cachedProofSigner } from "../io/oauth/proofs.ts"
+import { expiryDateMs } from "../../core/base/expiry.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { CurrentToken } from "../../core/ports/coordinator.ts"
+import type { UnmetOption } from "../../core/refresh/token-request.ts"
+import { bound } from "../../io/http/authorization.ts"
+import { cachedProofSigner } from "../../io/oauth/proofs.ts"
 
 /**
  * An access token. `epoch` identifies the login, and `generation` the token pair within it. The

@@ -15,25 +15,29 @@
  * A notice only makes a member stop using a login, so no state of the log depends on it.
  */
 
-import { tryOrNull } from "../core/base/errors.ts"
-import type { Clock } from "../core/ports/clock.ts"
-import type { Crypto, Identity } from "../core/ports/crypto.ts"
-import type { LogoutNotice, WireMessage, Transport } from "../core/ports/transport.ts"
-import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import { findMemberWithSameKey, isFullMember, wasRemoved } from "../core/refresh/state/members.ts"
-import { throwIfForbiddenHere } from "../core/status/permissions.ts"
-import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
-import { decodeMessage, encodeMessage } from "../io/wire/messages.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { LogoutNotice, WireMessage, Transport } from "../../core/ports/transport.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import {
+  findMemberWithSameKey,
+  isFullMember,
+  wasRemoved,
+} from "../../core/refresh/state/members.ts"
+import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
+import type { ClusterState, Epoch, MemberId } from "../../core/refresh/types.ts"
+import { decodeMessage, encodeMessage } from "../../io/wire/messages.ts"
 import type { LocalLogout } from "./local-logout.ts"
 import type { LoginRunner } from "./login-runner.ts"
-import type { AddressBook } from "./raft/address-book.ts"
-import type { Peers } from "./raft/peers.ts"
-import type { Proposals } from "./raft/proposals.ts"
-import type { ReplicatedLog } from "./raft/replicated-log.ts"
-import type { LogViews } from "./raft/views.ts"
-import type { StateMachine } from "./state/state-machine.ts"
-import type { MemberStore } from "./store.ts"
-import type { ServerClock } from "./time/server-clock.ts"
+import type { AddressBook } from "../raft/address-book.ts"
+import type { Peers } from "../raft/peers.ts"
+import type { Proposals } from "../raft/proposals.ts"
+import type { ReplicatedLog } from "../raft/replicated-log.ts"
+import type { LogViews } from "../raft/views.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { MemberStore } from "../store.ts"
+import type { ServerClock } from "../time/server-clock.ts"
 
 export interface ClusterLogoutOptions {
   readonly addressBook: AddressBook

@@ -7,14 +7,14 @@
 
 import { createHmac } from "node:crypto"
 
-import { tryOrNull } from "../core/base/errors.ts"
-import { atRest } from "../io/crypto/at-rest.ts"
-import { isLoopbackAddress } from "../io/crypto/ticket.ts"
-import { type Rendezvous, rendezvous } from "../io/machine/local-addresses.ts"
-import type { MdnsResponder } from "../io/network/mdns.ts"
-import type { ReportedAddresses, PeerAddressesOptions } from "../io/network/peer-addresses.ts"
-import type { Storage } from "../core/ports/storage.ts"
-import { blobText } from "./profile/blob-text.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import { atRest } from "../../io/crypto/at-rest.ts"
+import { isLoopbackAddress } from "../../io/crypto/ticket.ts"
+import { type Rendezvous, rendezvous } from "../../io/machine/local-addresses.ts"
+import type { MdnsResponder } from "../../io/network/mdns.ts"
+import type { ReportedAddresses, PeerAddressesOptions } from "../../io/network/peer-addresses.ts"
+import type { Storage } from "../../core/ports/storage.ts"
+import { blobText } from "../profile/blob-text.ts"
 
 export interface Discovery {
   readonly whereabouts: PeerAddressesOptions

@@ -3,11 +3,11 @@
  * `token-renewal.ts` decides how many of these waits a call needs.
  */
 
-import type { QuorateError } from "../core/base/errors.ts"
-import { withTimeoutOrNull } from "../core/base/wait.ts"
-import type { TokenTarget } from "../core/oauth/targets.ts"
-import { CATCH_UP_MS } from "../core/refresh/token-request.ts"
-import { type Demand, isOlder, type TokenVersion } from "../core/refresh/types.ts"
+import type { QuorateError } from "../../core/base/errors.ts"
+import { withTimeoutOrNull } from "../../core/base/wait.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
+import { CATCH_UP_MS } from "../../core/refresh/token-request.ts"
+import { type Demand, isOlder, type TokenVersion } from "../../core/refresh/types.ts"
 import {
   type ClusterStatus,
   type CoordinatorEvent,
@@ -15,11 +15,11 @@ import {
   isTargetOfLogin,
   targetRejectionReason,
   tokenFor,
-} from "../core/ports/coordinator.ts"
-import { REMINDER_MS } from "../member/waiting-callers.ts"
+} from "../../core/ports/coordinator.ts"
+import { REMINDER_MS } from "../../member/login/waiting-callers.ts"
 import { demandLogin } from "./demand-login.ts"
-import { raceWithAbort } from "./keep-alive.ts"
-import type { SessionDependencies } from "./session.ts"
+import { raceWithAbort } from "../keep-alive.ts"
+import type { SessionDependencies } from "../session.ts"
 import { targetRefused, targetUnknown } from "./token-errors.ts"
 import {
   bestTokenWhileRateLimited,
@@ -28,7 +28,7 @@ import {
   mayHaveStaleToken,
 } from "./token-match.ts"
 import { TokenWait } from "./token-wait.ts"
-import type { GetTokenOptions } from "./types.ts"
+import type { GetTokenOptions } from "../types.ts"
 
 /** How many access tokens a session remembers, to recognize an outdated one in `rejected`. */
 const SEEN_TOKENS_MAX = 16

@@ -4,11 +4,11 @@
  * have changed, and this file compares. Without subscribers it reads nothing and sets no timer.
  */
 
-import { Announcer } from "../core/base/announcer.ts"
-import type { Clock } from "../core/ports/clock.ts"
-import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../core/ports/coordinator.ts"
-import { isSameStage, isStatusNews } from "../core/status/compare.ts"
-import { BAD_NEWS_AFTER_MS, isBadNews } from "../core/status/bad-news.ts"
+import { Announcer } from "../../core/base/announcer.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
+import { isSameStage, isStatusNews } from "../../core/status/compare.ts"
+import { BAD_NEWS_AFTER_MS, isBadNews } from "../../core/status/bad-news.ts"
 
 const WORKING: ReadonlySet<string> = new Set(["ok", "pending"])
 /**

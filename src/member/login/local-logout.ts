@@ -11,15 +11,15 @@ import {
   type LogoutRecord,
   withCurrentRanges,
   withLogout,
-} from "../core/refresh/logout-record.ts"
-import { findMemberById } from "../core/refresh/state/members.ts"
-import type { ClusterState, Epoch, MemberId } from "../core/refresh/types.ts"
-import type { StoredLogoutRecord } from "../io/wire/logout-record.ts"
+} from "../../core/refresh/logout-record.ts"
+import { findMemberById } from "../../core/refresh/state/members.ts"
+import type { ClusterState, Epoch, MemberId } from "../../core/refresh/types.ts"
+import type { StoredLogoutRecord } from "../../io/wire/logout-record.ts"
 import { type LogoutView, submitLogout } from "./login.ts"
-import type { Proposals } from "./raft/proposals.ts"
-import { readLogoutRecord, writeLogoutRecord } from "./state/saved-logout.ts"
-import type { StateMachine } from "./state/state-machine.ts"
-import type { MemberStore } from "./store.ts"
+import type { Proposals } from "../raft/proposals.ts"
+import { readLogoutRecord, writeLogoutRecord } from "../state/saved-logout.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { MemberStore } from "../store.ts"
 
 export interface LocalLogoutOptions {
   readonly carryOver: { readonly isPending: boolean }

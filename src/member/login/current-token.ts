@@ -4,12 +4,12 @@
  * choose that pair instead (`planner.uncommittedPair`).
  */
 
-import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
-import type { TokenPair } from "../core/refresh/types.ts"
-import type { CurrentToken, RefusedTarget } from "../core/ports/coordinator.ts"
+import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
+import type { TokenPair } from "../../core/refresh/types.ts"
+import type { CurrentToken, RefusedTarget } from "../../core/ports/coordinator.ts"
 import type { LogoutView } from "./login.ts"
-import { sameToken } from "./remote/ipc-client.ts"
-import type { StateMachine } from "./state/state-machine.ts"
+import { sameToken } from "../remote/ipc-client.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 
 export interface ServedTokenOptions {
   readonly planner: RefreshPlanner

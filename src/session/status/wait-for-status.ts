@@ -2,13 +2,13 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import type { Coordinator } from "../core/ports/coordinator.ts"
-import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import { otherDevices } from "../core/status/devices.ts"
-import { systemClock } from "../io/machine/clock.ts"
-import { keepAliveDuring, raceWithAbort } from "./keep-alive.ts"
-import type { SavedCluster } from "./profile/inspect.ts"
-import type { ClusterStatus, Joiner, Session } from "./types.ts"
+import type { Coordinator } from "../../core/ports/coordinator.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import { otherDevices } from "../../core/status/devices.ts"
+import { systemClock } from "../../io/machine/clock.ts"
+import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
+import type { SavedCluster } from "../profile/inspect.ts"
+import type { ClusterStatus, Joiner, Session } from "../types.ts"
 
 const LOOK_MS = 20
 /** How long the new device may take to get the whole log. This process may be its only source. */

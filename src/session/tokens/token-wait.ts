@@ -1,7 +1,7 @@
 /** One caller's wait for a newer token, and the conditions under which it fails early. */
 
-import type { TokenTarget } from "../core/oauth/targets.ts"
-import type { Clock } from "../core/ports/clock.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import {
   type ClusterStatus,
   type CoordinatorEvent,
@@ -9,15 +9,15 @@ import {
   isTargetOfLogin,
   targetRejectionReason,
   tokenFor,
-} from "../core/ports/coordinator.ts"
+} from "../../core/ports/coordinator.ts"
 import {
   isFleetRecordUnreadable,
   needsLoginFirst,
   lacksVoters,
   QUORUM_SEARCH_MS,
   shouldFailFast,
-} from "../core/status/fail-fast.ts"
-import { isOlder, type TokenVersion } from "../core/refresh/types.ts"
+} from "../../core/status/fail-fast.ts"
+import { isOlder, type TokenVersion } from "../../core/refresh/types.ts"
 import {
   attemptFailed,
   errorThatEndsWait,
@@ -28,7 +28,7 @@ import {
   targetUnknown,
   timedOut,
 } from "./token-errors.ts"
-import type { AttemptEvent, GetTokenOptions } from "./types.ts"
+import type { AttemptEvent, GetTokenOptions } from "../types.ts"
 
 /**
  * Ignore an earlier problem for this long, in ms. A session that has just opened may not know yet

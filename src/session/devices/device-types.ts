@@ -1,8 +1,8 @@
 /** The types for adding and removing devices: invitations, joining, removal and recovery. */
 
-import type { Capability } from "../core/refresh/types.ts"
-import type { SessionOptions } from "../io/wire/options/session.ts"
-import type { JoinRefusal } from "../io/wire/pairing.ts"
+import type { Capability } from "../../core/refresh/types.ts"
+import type { SessionOptions } from "../../io/wire/options/session.ts"
+import type { JoinRefusal } from "../../io/wire/pairing.ts"
 
 /**
  * A device that asks to join. The key behind `did` and `fingerprint` is authenticated, but the name

@@ -4,8 +4,12 @@
  * refresh is made in each case, and then the call fails.
  */
 
-import type { Clock } from "../core/ports/clock.ts"
-import { type Coordinator, type CurrentToken, lacksAccessToken } from "../core/ports/coordinator.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import {
+  type Coordinator,
+  type CurrentToken,
+  lacksAccessToken,
+} from "../../core/ports/coordinator.ts"
 import { noAccessToken, tokensAlreadyExpired } from "./token-errors.ts"
 
 /** After a response without an access token, wait this long before asking again, in ms. */

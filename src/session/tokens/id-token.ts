@@ -3,13 +3,13 @@
  * for a new one.
  */
 
-import { type QuorateError, retryableError, loginError } from "../core/base/errors.ts"
-import { expiryDateMs } from "../core/base/expiry.ts"
-import type { Clock } from "../core/ports/clock.ts"
-import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
-import { isOlder } from "../core/refresh/types.ts"
+import { type QuorateError, retryableError, loginError } from "../../core/base/errors.ts"
+import { expiryDateMs } from "../../core/base/expiry.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
+import { isOlder } from "../../core/refresh/types.ts"
 import { wasIssuedBefore } from "./token-match.ts"
-import type { GetTokenOptions, IdToken, IdTokenOptions, Session } from "./types.ts"
+import type { GetTokenOptions, IdToken, IdTokenOptions, Session } from "../types.ts"
 
 export interface IdTokenSource {
   readonly coordinator: Pick<Coordinator, "token">

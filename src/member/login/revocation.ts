@@ -8,29 +8,29 @@
  * first looks for a newer login on this device and on the peers.
  */
 
-import { tryOrNull } from "../core/base/errors.ts"
-import { isRevoked } from "../core/oauth/answers/revocation.ts"
-import { serverOfSettings } from "../core/oauth/servers/find.ts"
-import type { Clock } from "../core/ports/clock.ts"
-import type { DeletedLogin } from "../core/ports/commands.ts"
-import type { Crypto, Identity } from "../core/ports/crypto.ts"
-import type { SendExchange } from "../core/ports/token-endpoint.ts"
-import type { SurveyResponse } from "../core/ports/transport.ts"
-import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
-import type { Epoch, Lineage, MemberId, TokenPair } from "../core/refresh/types.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
+import { isRevoked } from "../../core/oauth/answers/revocation.ts"
+import { serverOfSettings } from "../../core/oauth/servers/find.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { DeletedLogin } from "../../core/ports/commands.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { SendExchange } from "../../core/ports/token-endpoint.ts"
+import type { SurveyResponse } from "../../core/ports/transport.ts"
+import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
+import type { Epoch, Lineage, MemberId, TokenPair } from "../../core/refresh/types.ts"
 import type { LocalLogout } from "./local-logout.ts"
-import type { Proposals } from "./raft/proposals.ts"
-import type { ReplicatedLog } from "./raft/replicated-log.ts"
-import type { LogViews } from "./raft/views.ts"
+import type { Proposals } from "../raft/proposals.ts"
+import type { ReplicatedLog } from "../raft/replicated-log.ts"
+import type { LogViews } from "../raft/views.ts"
 import {
   fromReleasedSecret,
   type RefreshSecret,
   type ReleasedSecret,
   toReleasedSecret,
-} from "./state/refresh-secret.ts"
-import type { StateMachine } from "./state/state-machine.ts"
-import type { MemberStore } from "./store.ts"
-import type { CurrentEndpoint } from "./types.ts"
+} from "../state/refresh-secret.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { MemberStore } from "../store.ts"
+import type { CurrentEndpoint } from "../types.ts"
 
 export interface RevocationOptions {
   readonly send: SendExchange

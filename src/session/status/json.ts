@@ -3,8 +3,8 @@
  * in snake_case and times in whole Unix seconds. Programs rely on these keys.
  */
 
-import { STATUS_NAMES, TIME_FIELD_NAMES } from "../io/wire/status-fields.ts"
-import type { ClusterStatus, MemberStatus, Token } from "./types.ts"
+import { STATUS_NAMES, TIME_FIELD_NAMES } from "../../io/wire/status-fields.ts"
+import type { ClusterStatus, MemberStatus, Token } from "../types.ts"
 
 export type JsonValue =
   | string

@@ -4,15 +4,15 @@
  * stops waiting, which may be in another process.
  */
 
-import { keyOfTarget } from "../core/oauth/targets.ts"
+import { keyOfTarget } from "../../core/oauth/targets.ts"
 import {
   type CurrentToken,
   isTargetOfLogin,
   targetRejectionReason,
   tokenFor,
-} from "../core/ports/coordinator.ts"
-import { type Demand, isOlder } from "../core/refresh/types.ts"
-import type { CallerWait } from "../core/status/status.ts"
+} from "../../core/ports/coordinator.ts"
+import { type Demand, isOlder } from "../../core/refresh/types.ts"
+import type { CallerWait } from "../../core/status/status.ts"
 
 /** A caller that still waits repeats its demand at this interval, in ms. */
 export const REMINDER_MS = 12_000

@@ -4,10 +4,10 @@
  * the same. Also finds the devices whose inviter is unknown, since the log forgets old invitations.
  */
 
-import { transitiveInvitees } from "../core/refresh/state/inviters.ts"
-import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import type { ClusterStatus, Coordinator, MemberStatus } from "../core/ports/coordinator.ts"
-import type { InvitedMember, RemovalOptions } from "./types.ts"
+import { transitiveInvitees } from "../../core/refresh/state/inviters.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import type { ClusterStatus, Coordinator, MemberStatus } from "../../core/ports/coordinator.ts"
+import type { InvitedMember, RemovalOptions } from "../types.ts"
 
 /** Call this after `id` was removed, because until then it can still invite. */
 export async function removeInvited(

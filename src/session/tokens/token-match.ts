@@ -5,18 +5,18 @@
 
 import { createHash } from "node:crypto"
 
-import { REFRESH_LIMIT_WINDOW_MS } from "../core/refresh/state/refresh-limit.ts"
+import { REFRESH_LIMIT_WINDOW_MS } from "../../core/refresh/state/refresh-limit.ts"
 import {
   type Candidate,
   type TokenRequirement,
   type UnmetOption,
   findUnmetOption,
-} from "../core/refresh/token-request.ts"
-import type { TokenVersion } from "../core/refresh/types.ts"
-import type { Clock } from "../core/ports/clock.ts"
-import type { ClusterStatus, CurrentToken } from "../core/ports/coordinator.ts"
+} from "../../core/refresh/token-request.ts"
+import type { TokenVersion } from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import { publicToken } from "./token-types.ts"
-import type { Token } from "./types.ts"
+import type { Token } from "../types.ts"
 
 /** The issue time of a token is only known to a second, the resolution of the `Date` header. */
 const ISSUE_TIME_ERROR_MS = 1_000

@@ -4,15 +4,15 @@
  * that this member knew at the call.
  */
 
-import { QuorateError, quote } from "../core/base/errors.ts"
-import type { Clock } from "../core/ports/clock.ts"
-import { findMemberById } from "../core/refresh/state/members.ts"
-import type { ClusterState, LockNumber, MemberId, TokenPair } from "../core/refresh/types.ts"
-import type { TakeOverPreview } from "../core/status/takeover-risk.ts"
+import { QuorateError, quote } from "../../core/base/errors.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import { findMemberById } from "../../core/refresh/state/members.ts"
+import type { ClusterState, LockNumber, MemberId, TokenPair } from "../../core/refresh/types.ts"
+import type { TakeOverPreview } from "../../core/status/takeover-risk.ts"
 import type { LoginRunner } from "./login-runner.ts"
-import type { Rejoin } from "./membership/rejoin.ts"
-import type { LogViews } from "./raft/views.ts"
-import type { PreviousTokens } from "./state/previous-tokens.ts"
+import type { Rejoin } from "../membership/rejoin.ts"
+import type { LogViews } from "../raft/views.ts"
+import type { PreviousTokens } from "../state/previous-tokens.ts"
 
 export interface TakeOverOptions {
   readonly clock: Clock

@@ -3,8 +3,8 @@
  * another, until one satisfies the caller or the refresh rate limit allows no better one.
  */
 
-import { findUnmetOptionAfterWait } from "../core/refresh/token-request.ts"
-import { type CurrentToken, lacksAccessToken } from "../core/ports/coordinator.ts"
+import { findUnmetOptionAfterWait } from "../../core/refresh/token-request.ts"
+import { type CurrentToken, lacksAccessToken } from "../../core/ports/coordinator.ts"
 import type { FeedParts, TokenCall, TokenFeed } from "./token-feed.ts"
 import {
   toTokenCandidate,

@@ -7,13 +7,13 @@ import {
   retryableError,
   usageError,
   refusedError,
-} from "../core/base/errors.ts"
-import { nameOfTarget, type TokenTarget } from "../core/oauth/targets.ts"
-import { advise, advisesStandbyLogin } from "../core/status/advice.ts"
-import { describeStage, reasonOf } from "../core/status/describe.ts"
-import type { Reason } from "../core/status/texts.ts"
-import { permanentFailureOf } from "../core/status/fail-fast.ts"
-import type { AttemptEvent, ClusterStatus } from "./types.ts"
+} from "../../core/base/errors.ts"
+import { nameOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
+import { advise, advisesStandbyLogin } from "../../core/status/advice.ts"
+import { describeStage, reasonOf } from "../../core/status/describe.ts"
+import type { Reason } from "../../core/status/texts.ts"
+import { permanentFailureOf } from "../../core/status/fail-fast.ts"
+import type { AttemptEvent, ClusterStatus } from "../types.ts"
 
 export function noValidToken(): QuorateError {
   return retryableError(

@@ -3,11 +3,11 @@
  * when it comes back.
  */
 
-import { retryableError } from "../core/base/errors.ts"
-import type { ClusterStatus, Coordinator } from "../core/ports/coordinator.ts"
-import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
-import type { RecoverOptions, RecoverPreview } from "./types.ts"
-import { waitUntil } from "./wait-for-status.ts"
+import { retryableError } from "../../core/base/errors.ts"
+import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
+import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import type { RecoverOptions, RecoverPreview } from "../types.ts"
+import { waitUntil } from "../status/wait-for-status.ts"
 
 /** How long the member may take to restart under its new ID, in ms. */
 const RESTART_MS = 30_000

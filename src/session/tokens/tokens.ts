@@ -3,37 +3,37 @@
  * decides who refreshes and when. `token-renewal.ts` has the wait of one call.
  */
 
-import { fetchWith } from "../io/http/fetch.ts"
+import { fetchWith } from "../../io/http/fetch.ts"
 import {
   isQuorateError,
   PendingRefreshError,
   type QuorateError,
   assertOptionsObject,
   sessionClosed,
-} from "../core/base/errors.ts"
-import type { TokenTarget } from "../core/oauth/targets.ts"
+} from "../../core/base/errors.ts"
+import type { TokenTarget } from "../../core/oauth/targets.ts"
 import {
   type ClusterStatus,
   type CoordinatorEvent,
   type CurrentToken,
   tokenFor,
-} from "../core/ports/coordinator.ts"
-import { needsLoginFirst } from "../core/status/fail-fast.ts"
-import { callListener } from "./call-listener.ts"
+} from "../../core/ports/coordinator.ts"
+import { needsLoginFirst } from "../../core/status/fail-fast.ts"
+import { callListener } from "../call-listener.ts"
 import {
   checkGetTokenOptions,
   warnOnBadGetTokenOptions,
   parseTargetOptions,
-} from "./check-options.ts"
-import { keepAliveDuring } from "./keep-alive.ts"
-import type { SessionDependencies } from "./session.ts"
-import { StatusFeed } from "./status-feed.ts"
+} from "../check-options.ts"
+import { keepAliveDuring } from "../keep-alive.ts"
+import type { SessionDependencies } from "../session.ts"
+import { StatusFeed } from "../status/status-feed.ts"
 import { loginRequired, noValidToken, witnessHasNoTokens } from "./token-errors.ts"
 import { type FeedParts, type TokenCall, TokenFeed } from "./token-feed.ts"
 import { tokenForCaller, bestTokenWhileRateLimited, isSameToken, tokenFits } from "./token-match.ts"
 import { TokenRenewal } from "./token-renewal.ts"
 import { publicToken } from "./token-types.ts"
-import type { GetTokenOptions, SessionEvent, TargetSession, Token } from "./types.ts"
+import type { GetTokenOptions, SessionEvent, TargetSession, Token } from "../types.ts"
 
 const TIMEOUT_MS = 30_000
 /**

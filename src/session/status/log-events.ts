@@ -4,8 +4,8 @@
  * its gateway. The process that runs the member also logs the member's other work.
  */
 
-import type { Coordinator, CoordinatorEvent } from "../core/ports/coordinator.ts"
-import { type Log, shortId } from "../core/ports/log.ts"
+import type { Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
+import { type Log, shortId } from "../../core/ports/log.ts"
 
 /** Call this before the coordinator connects. Otherwise the log misses its first events. */
 export function logEvents(coordinator: Pick<Coordinator, "subscribe">, log: Log | null): void {
