@@ -49,6 +49,7 @@ type StageMember = StageStatus["members"][number]
 
 export interface AdviceMember extends StageMember {
   readonly lastSeen?: number | null | undefined
+  readonly invitedBy?: MemberId | undefined
   readonly isRestored?: boolean | undefined
 }
 
@@ -74,6 +75,8 @@ export interface Circumstances {
   readonly lacksFallback?: boolean
   /** True if a device is about to join through this one. */
   readonly isInviting?: boolean
+  /** True if this device refreshes the shared login even without a quorum. */
+  readonly refreshesWithoutQuorum?: boolean
 }
 
 /** Something that the user can do now. `devices` are names, of which any one will do. */
@@ -116,6 +119,12 @@ export type Step =
 export type Precaution =
   /** A witness, or else a standby login if `allowsStandby`. */
   | { readonly type: "add-fallback"; readonly allowsStandby: boolean }
+  /** Only if the user confirms that this device replaces `devices`, as after a reinstall. */
+  | {
+      readonly type: "remove-replaced"
+      readonly devices: readonly string[]
+      readonly ids: readonly MemberId[]
+    }
   | { readonly type: "fix-storage"; readonly problem: string }
   | {
       readonly type:

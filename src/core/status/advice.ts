@@ -10,18 +10,10 @@ import type { StatusMeaning } from "../oauth/answers/http-status.ts"
 import { textOfKind } from "../oauth/servers/refusals.ts"
 import type { RefusalReason } from "../oauth/types.ts"
 import { parseCause } from "../refresh/causes.ts"
-import { isStorageWitness } from "../refresh/state/member-id.ts"
 import type { Capability } from "../refresh/types.ts"
-import type {
-  Advice,
-  AdviceMember,
-  AdviceStatus,
-  Circumstances,
-  Precaution,
-  StageStatus,
-  Step,
-} from "./advice-types.ts"
-import { otherDevices } from "./devices.ts"
+import type { Advice, AdviceStatus, Circumstances, StageStatus, Step } from "./advice-types.ts"
+import { allowsStandbyLogin, isThirdDevice, storageProblemOf, whenAlone } from "./alone.ts"
+import { isFull, isVoter, mayRefresh, namesOf, otherDevices } from "./devices.ts"
 import type { Stage } from "./status.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
@@ -32,7 +24,7 @@ export function advise(status: AdviceStatus, circumstances: Circumstances = {}):
   const storageProblem = lacksQuorum && !isThirdDevice(status) ? storageProblemOf(status) : null
   const steps = stepsFor(status, reason, storageProblem)
   const isTold = storageProblem !== null && steps.length > 0
-  const precautions = precautionsFor(status, circumstances).filter(
+  const precautions = whenAlone(status, circumstances).precautions.filter(
     ({ type }) => !isTold || type !== "fix-storage",
   )
   return { reason, storageProblem, steps, precautions }
@@ -68,17 +60,6 @@ export function afterWaiting<T extends AdviceStatus>(status: T): T {
   return { ...status, stage: "connecting", cause }
 }
 
-/**
- * False if a second login is known to revoke the shared one, or if the user may have chosen a
- * storage witness for that reason.
- */
-export function allowsStandbyLogin({
-  singleGrant,
-  storageWitness,
-}: Pick<AdviceStatus, "singleGrant" | "storageWitness">): boolean {
-  return singleGrant !== true && storageWitness === undefined
-}
-
 /** Returns whether a standby login is advised: to get a token now, or to be prepared. */
 export function advisesStandbyLogin({ precautions, steps }: Advice): {
   readonly now: boolean
@@ -88,13 +69,6 @@ export function advisesStandbyLogin({ precautions, steps }: Advice): {
     now: steps.some(({ type }) => type === "standby-login"),
     inAdvance: precautions.some((one) => one.type === "add-fallback" && one.allowsStandby),
   }
-}
-
-/** True if two devices and the storage witness are the voters, so that each refreshes alone. */
-export function hasVotingStorage({ members }: Pick<AdviceStatus, "members">): boolean {
-  const voters = members.filter(isVoter)
-  const devices = voters.filter(isFull)
-  return voters.length === 3 && devices.length === 2 && voters.some(isStorage)
 }
 
 // -- the cause ----------------------------------------------------------------------------------
@@ -155,13 +129,6 @@ function reasonFor(status: AdviceStatus): Reason | null {
   if (standby !== "needed") return null
   // A caller has rejected a token that is still valid.
   return absentHolders(status).length > 0 ? "holder_away" : "no_quorum"
-}
-
-function storageProblemOf(status: AdviceStatus): string | null {
-  const { members, storageWitness = "ok" } = status
-  if (storageWitness === "ok" || storageWitness === "pending") return null
-  // Only a device that may refresh ever uses the storage.
-  return members.some((one) => one.self && !isFull(one)) ? null : storageWitness
 }
 
 // -- what to do now -----------------------------------------------------------------------------
@@ -282,8 +249,13 @@ function stepsAfterRestore(status: AdviceStatus): readonly Step[] {
   const open: Step = { type: "open", devices }
   // Through a storage witness, the other device refreshes without its user knowing.
   const refreshesAlone = storageWitness !== undefined && others.some(isFull)
-  if (restoredFrom !== undefined && !refreshesAlone)
-    return [open, { type: "take-over-unused", sinceMs: restoredFrom }, { type: "log-in-if-alone" }]
+  if (restoredFrom !== undefined && !refreshesAlone) {
+    const takeOver: Step = { type: "take-over-unused", sinceMs: restoredFrom }
+    return others.length === 0
+      ? [takeOver, { type: "log-in", devices, needsQuorum: false }]
+      : [open, takeOver, { type: "log-in-if-alone" }]
+  }
+  // A peer has shown that these files are old, so there is a device that they don't list.
   if (others.length === 0) return [open, { type: "recover-elsewhere", devices }]
   if (!others.some(isFull)) return [{ type: "recover-without-peer" }]
   const there = others.filter((one) => one.connected && isFull(one))
@@ -291,52 +263,6 @@ function stepsAfterRestore(status: AdviceStatus): readonly Step[] {
   return there.length === 0
     ? [open, { type: "recover-lost", devices }]
     : [{ type: "recover-elsewhere", devices: namesOf(there) }]
-}
-
-// -- what to do in advance ----------------------------------------------------------------------
-
-function precautionsFor(status: AdviceStatus, circumstances: Circumstances): readonly Precaution[] {
-  const { cause, fallbackAdvice, standbyRisk, storageWitness } = status
-  const { isInviting = false, lacksFallback = fallbackAdvice !== undefined } = circumstances
-  if (cause === "removed" || !mayRefresh(status)) return []
-  if (storageWitness !== undefined)
-    return cause === "restored" ? [] : precautionsWithStorage(status, isInviting)
-  const others = otherDevices(status)
-  // An always-on witness is the fallback that the user has chosen.
-  if (others.some(({ capability }) => capability === "witness")) return []
-  // The only voter needs one too, because it hands its vote to another full member when it closes.
-  if (!others.some((one) => isFull(one) || isVoter(one)))
-    return isInviting ? [{ type: "prepare-inviter", devices: [] }] : []
-  if (!lacksFallback) return []
-  const isRisky =
-    standbyRisk === "limit" || standbyRisk === "suspected" || fallbackAdvice === "witness"
-  return [{ type: "add-fallback", allowsStandby: allowsStandbyLogin(status) && !isRisky }]
-}
-
-function precautionsWithStorage(status: AdviceStatus, isInviting: boolean): readonly Precaution[] {
-  // The object is encrypted for a new device only from the next write on.
-  const isTooNew = status.storageWitness === "unreadable" && isThirdDevice(status)
-  const problem = isTooNew ? null : storageProblemOf(status)
-  const peers = otherDevices(status).filter(isFull)
-  const voters = peers.filter(isVoter)
-  const isComplete = hasVotingStorage(status)
-  const strangers = voters.filter(
-    ({ connected, lastSeen }) => !connected && (isInviting || lastSeen === null),
-  )
-  const leaders = peers.filter(({ id }) => id === status.leader)
-  const candidates: readonly (readonly [applies: boolean, Precaution])[] = [
-    [problem !== null, { type: "fix-storage", problem: problem ?? "" }],
-    [isInviting, { type: "prepare-newcomer", devices: [] }],
-    [peers.length === 0 && !isInviting, { type: "invite", devices: [] }],
-    [
-      peers.length > 0 && !isComplete && problem === null,
-      // Only the leader gives the storage its vote, and only if it has the URL.
-      { type: "finish-setup", devices: namesOf(leaders) },
-    ],
-    [strangers.length > 0, { type: "meet", devices: namesOf(strangers) }],
-    [isThirdDevice(status), { type: "stay-near", devices: namesOf(voters) }],
-  ]
-  return candidates.flatMap(([applies, precaution]) => (applies ? [precaution] : []))
 }
 
 // -- the members --------------------------------------------------------------------------------
@@ -353,20 +279,6 @@ export function devicesThatCanLogIn(members: readonly Device[]): readonly string
   const able = members.filter(({ capability = "full" }) => capability === "full")
   const me = members.find(({ self }) => self)
   return me === undefined || able.includes(me) ? [] : able.map(({ name }) => name)
-}
-
-const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
-const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
-const isStorage = ({ id }: AdviceMember): boolean => isStorageWitness(id)
-const namesOf = (members: readonly AdviceMember[]): readonly string[] =>
-  members.map(({ name }) => name)
-
-function mayRefresh({ members }: AdviceStatus): boolean {
-  return members.some((one) => one.self && isFull(one))
-}
-
-function isThirdDevice(status: AdviceStatus): boolean {
-  return hasVotingStorage(status) && status.members.some((one) => one.self && !isVoter(one))
 }
 
 function isSoleVoterRestored({ members }: AdviceStatus): boolean {

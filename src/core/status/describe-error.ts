@@ -68,7 +68,9 @@ const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
 /** The values of `problem` that have a sentence of their own. The others are of a storage. */
 const SETUP_PROBLEMS: readonly Reason[] = [
   "has_login",
+  "has_own_login",
   "old_login_pending",
+  "only_device",
   "profile_open",
   "storage_elsewhere",
   "storage_url",

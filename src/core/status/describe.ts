@@ -49,11 +49,14 @@ export interface StageDescription {
      * What is advised, so that the application can offer a button: `add-fallback` (a witness or a
      * standby login), `fix-storage` (`storageWitness` in the status names the problem), `invite` (a
      * second device), `finish-setup` (keep the devices on), `meet` (have two devices on at once),
-     * or `stay-near` (the storage serves two other devices). Later releases may add codes.
+     * `stay-near` (the storage serves two other devices), or `remove-replaced` (an earlier
+     * installation of this device). Later releases may add codes.
      */
     readonly code: Precaution["type"]
     /** Says what to do before this device needs it. */
     readonly text: string
+    /** With `remove-replaced`, the IDs to pass to `removeMember` if the user agrees. */
+    readonly members?: readonly string[]
     /** Present if a standby login is one way to do that. */
     readonly button?: "standby-login"
     /** Show this before the standby login is created. */
@@ -80,13 +83,20 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
       detail: storageDetail(status, storageProblem, texts),
       action: showsAction(status) ? storageAction(storageProblem, texts) : null,
     }),
-    ...(first !== undefined && {
-      advice: {
-        ...banner.advice,
-        code: first.type,
-        text: describePrecaution(status, first, texts),
-      },
-    }),
+    ...(first !== undefined && { advice: { ...banner.advice, ...adviceOf(status, first, texts) } }),
+  }
+}
+
+/** Describes a precaution for an application, without the button of a standby login. */
+export function adviceOf(
+  status: StageStatus,
+  precaution: Precaution,
+  texts: AllStageTexts,
+): NonNullable<StageDescription["advice"]> {
+  return {
+    code: precaution.type,
+    text: describePrecaution(status, precaution, texts),
+    ...(precaution.type === "remove-replaced" && { members: precaution.ids }),
   }
 }
 
@@ -153,6 +163,7 @@ function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string
   if (status.takeoverAdvised === true) return texts.takeover
   const { reason, steps } = advice
   const [first] = steps
+  if (first?.type === "take-over-unused") return texts.restoredAlone
   const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0
   const usual = reason === null ? null : texts.actions[reason]
   const text = first?.type === "open-holder" ? texts.open : isElsewhere ? texts.elsewhere : usual
@@ -210,7 +221,7 @@ export function describePrecaution(
   const { devices, type } = precaution
   const key = type === "finish-setup" && devices.length === 0 ? "finish-setup-here" : type
   return fill(texts.precautions[key], {
-    device: devices.join(type === "meet" ? texts.and : texts.or),
+    device: devices.join(type === "meet" || type === "remove-replaced" ? texts.and : texts.or),
   })
 }
 

@@ -4,6 +4,8 @@
  */
 
 import { isStorageWitness } from "../refresh/state/member-id.ts"
+import { numberedName } from "../refresh/state/member-name.ts"
+import type { AdviceMember, AdviceStatus } from "./advice-types.ts"
 
 interface Listed {
   readonly id: string
@@ -26,4 +28,40 @@ export function otherDevices<M extends Listed>(status: {
   readonly members: readonly M[]
 }): readonly M[] {
   return status.members.filter(({ id, self }) => !self && !isStorageWitness(id))
+}
+
+export const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
+export const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
+export const namesOf = (members: readonly AdviceMember[]): readonly string[] =>
+  members.map(({ name }) => name)
+
+export function mayRefresh({ members }: Pick<AdviceStatus, "members">): boolean {
+  return members.some((one) => one.self && isFull(one))
+}
+
+/**
+ * Returns the members that are probably earlier installations on this computer: they have its name,
+ * joined before it, and have never met it. Only the user knows, because two computers can have the
+ * same host name.
+ */
+export function replacedDevices({
+  members,
+}: Pick<AdviceStatus, "members">): readonly AdviceMember[] {
+  const self = members.find((one) => one.self)
+  if (self === undefined) return []
+  // The members are in the order of their admission, which numbers a name that is taken.
+  const earlier = otherDevices({ members: members.slice(0, members.indexOf(self)) })
+  const wanted = namesOf(earlier).find((name) => isNumbered(self.name, name)) ?? self.name
+  return earlier.filter(
+    ({ connected, id, lastSeen, name }) =>
+      (name === wanted || isNumbered(name, wanted)) &&
+      !connected &&
+      lastSeen === null &&
+      id !== self.invitedBy,
+  )
+}
+
+function isNumbered(name: string, original: string): boolean {
+  const number = Number(/-(\d+)$/.exec(name)?.[1])
+  return number >= 2 && name === numberedName(original, number)
 }

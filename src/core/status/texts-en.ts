@@ -108,9 +108,11 @@ export const EN = {
     update_needed: "another device is running a version of quorate that is too old for this",
     holds_turn: "the login is being refreshed right now",
     last_device: "there is no other device to keep the login",
+    only_device: "this is the only device of this login",
     bad_ticket: "the ticket or code is wrong, used or expired",
     pairing_locked: "wrong codes were entered too often",
     has_login: "this device already has a login, and joining would replace it",
+    has_own_login: "this device has a login of its own, and joining would replace it",
     old_login_pending: "this device still holds tokens of its old login that may be needed",
     profile_open: "another program or window on this device is using the login",
     storage_url: "that isn't the address of a git repository or a bucket",
@@ -127,7 +129,7 @@ export const EN = {
     stuck: "Log in.",
     login_awaited: "Log in.",
     removed: "Invite it again from another device.",
-    restored: "Open another device of this login, so that the two connect once.",
+    restored: "If this login has another device, open it, so that the two connect once.",
     false_state: "Find out which program it runs, or remove it.",
     no_quorum: "Open another device of this login, or check the network.",
     outdated_member: "Update quorate on {device}.",
@@ -192,9 +194,12 @@ export const EN = {
     update_needed: "Update quorate on all your devices, and open each once.",
     holds_turn: "Try again in a moment. If the device that is refreshing is off, open it first.",
     last_device: "Open another device of this login.",
+    only_device: "Log out instead.",
     bad_ticket: "Check it for typing errors, or ask for a new one.",
     pairing_locked: "Wait ten minutes, or use a ticket.",
     has_login: "Keep using this login, or remove this device from it first.",
+    has_own_login:
+      "Log out on this device, then join. Don't revoke the login, because that can also end the one on your other device.",
     old_login_pending: "Try again in a few minutes. If that fails, reset the login on this device.",
     profile_open: "Close it, then try again.",
     storage_url: "Check the address, and leave out any password.",
@@ -202,6 +207,8 @@ export const EN = {
     defect: "Restart this application.",
   },
   open: "Open {device}.",
+  restoredAlone:
+    "If the login wasn't used after these files were copied, take over the refresh. Otherwise log in again.",
   elsewhere: "Log in on {device}.",
   takeover:
     "You can take over the refresh now. If the server did process the lost request, that logs all your devices out, and you have to log in again.",
@@ -230,6 +237,8 @@ export const EN_SETUP = {
     "finish-setup-here":
       "The storage witness isn't set up yet. This device has to stay on until the setup is done.",
     meet: "{device} may get no more tokens until it has met the new device. Have both on at the same time, in the same network.",
+    "remove-replaced":
+      "If the new device replaces {device}, as after a reinstall, remove {device} while another device is on. Otherwise have them on at the same time once.",
     "stay-near":
       "The storage witness serves two devices. This one gets new tokens only while it can reach {device}.",
     "prepare-inviter":

@@ -31,6 +31,8 @@ export interface StageTexts {
   readonly open: string
   /** Replaces the action if the user can only log in on another device. */
   readonly elsewhere: string
+  /** Replaces the action if the files of the only device were restored or copied. */
+  readonly restoredAlone?: string
   /** Replaces the action if the status has `takeoverAdvised`. It must state the risk. */
   readonly takeover?: string
   /** Replaces the action if the user should create a standby login. */

@@ -4,7 +4,8 @@ import { omitUndefined } from "../../core/base/defined.ts"
 import { expiryDateMs } from "../../core/base/expiry.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
-import { advise, allowsStandbyLogin } from "../../core/status/advice.ts"
+import { advise } from "../../core/status/advice.ts"
+import { allowsStandbyLogin } from "../../core/status/alone.ts"
 import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
 import { assessStandbyRisk, type StandbyAssessment } from "../../core/standby/second-login.ts"
 import { decideLoginSwitch, type Decision, type StandbyFacts } from "../../core/standby/switch.ts"
@@ -126,8 +127,9 @@ export class Observer {
     // At such a server every device refreshes the shared login by itself.
     const isMultiUse = shared.provider()?.replayPolicy.type === "multi-use"
     const lacksFallback = isEnabled && hasLogin && !hasStandby && !isMultiUse
-    const [first] = advise({ ...status, ...verdict }, { lacksFallback }).precautions
-    if (first?.type !== "add-fallback") return verdict
-    return { ...verdict, fallbackAdvice: first.allowsStandby ? "standby-login" : "witness" }
+    const { precautions } = advise({ ...status, ...verdict }, { lacksFallback })
+    const advised = precautions.find((one) => one.type === "add-fallback")
+    if (advised === undefined) return verdict
+    return { ...verdict, fallbackAdvice: advised.allowsStandby ? "standby-login" : "witness" }
   }
 }

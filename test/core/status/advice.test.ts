@@ -76,6 +76,7 @@ const TABLE: readonly (readonly [situation: string, Changes, steps: string, prec
   ["a logout without a quorum", { ...ALONE, ...LOGGED_OUT }, `open desk, standby-login, log-in, ${LAST_RESORTS}`, ""],
   ["a removed device", { ...OUTAGE, stage: "relogin", cause: "removed", standby: undefined }, "join-again", ""],
   ["a moved profile", { ...ALONE, ...RESTORED, lacksFallback: false }, "open desk, take-over-unused, log-in-if-alone", ""],
+  ["the moved profile of an only device", { ...members("laptop"), ...RESTORED }, "take-over-unused, log-in", ""],
 
   ["a storage witness that works", APART, "", ""],
   ["an outage of the storage", OUTAGE, `fix-storage unreachable, open desk, ${WITH_STORAGE}`, ""],
@@ -119,7 +120,7 @@ describe.each(TABLE)("%s", (_, { isInviting, lacksFallback, ...changes }, steps,
   })
 
   test("gets the same banner in a web page, except for the details of the storage", () => {
-    const { quorum: _quorum, inDoubtSince: _since, ...inPage } = status
+    const { quorum: _quorum, inDoubtSince: _since, restoredFrom: _from, ...inPage } = status
     const { advice: _advice, ...banner } = describeStage(inPage)
     const withoutQuorum = { detail: stageTexts().details.no_quorum, action: expect.any(String) }
 

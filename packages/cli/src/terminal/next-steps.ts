@@ -135,6 +135,8 @@ function commandFor(precaution: Precaution): string | null {
       return precaution.devices.length === 0
         ? null
         : "If you haven't yet, run `quorate witness URL` there."
+    case "remove-replaced":
+      return `To remove it: ${precaution.devices.map((name) => `quorate remove ${shellWord(name)}`).join("; ")}`
     case "invite":
       return "Run `quorate invite`."
     case "prepare-inviter":
