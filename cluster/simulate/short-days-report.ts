@@ -1,4 +1,4 @@
-/** `npm run simulate -- --days N`: runs the search of `availability/short-days.ts` on threads. */
+/** `npm run simulate -- --days N`: runs the search of `days/short-days.ts` on threads. */
 
 import { once } from "node:events"
 import { Worker } from "node:worker_threads"
@@ -9,7 +9,7 @@ import {
   searchShortDays,
   SERVER_NAMES,
   type ShortDay,
-} from "./availability/short-days.ts"
+} from "./days/short-days.ts"
 import { list } from "./coverage.ts"
 import { YOUNG_MB } from "./pool.ts"
 

@@ -3,7 +3,7 @@
 import { parentPort } from "node:worker_threads"
 
 import "./speed.ts"
-import { liveShortDay, type ShortDay } from "./availability/short-days.ts"
+import { liveShortDay, type ShortDay } from "./days/short-days.ts"
 
 parentPort?.on("message", (day: ShortDay) => {
   void liveShortDay(day).then((lived) => parentPort?.postMessage(lived))

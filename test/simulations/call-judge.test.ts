@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { CallJudge } from "../../cluster/simulate/story/call-judge.ts"
+import { CallJudge } from "../../cluster/simulate/days/call-judge.ts"
 import { Judge } from "../../cluster/simulate/story/judge.ts"
 
 const HOUR_MS = 3_600_000

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest"
 
-import { takeStep } from "../../cluster/simulate/availability/day-steps.ts"
-import { OrdinaryDay } from "../../cluster/simulate/availability/ordinary-day.ts"
-import { liveShortDay } from "../../cluster/simulate/availability/short-days.ts"
+import { takeStep } from "../../cluster/simulate/days/day-steps.ts"
+import { OrdinaryDay } from "../../cluster/simulate/days/ordinary-day.ts"
+import { liveShortDay } from "../../cluster/simulate/days/short-days.ts"
 import { reportShortDays } from "../../cluster/simulate/short-days-report.ts"
 
 test("any two steps keep the judge's rules", { tags: "long" }, async () => {

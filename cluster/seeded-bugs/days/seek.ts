@@ -3,7 +3,7 @@
  * ../run.ts starts this in a copy with a bug.
  */
 
-import { liveSeededDay } from "../../simulate/availability/day-steps.ts"
+import { liveSeededDay } from "../../simulate/days/day-steps.ts"
 
 const last = Number(process.argv[2] ?? 500)
 const first = Number(process.argv[3] ?? 1)

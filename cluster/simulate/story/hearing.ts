@@ -13,7 +13,7 @@ import {
   type WorldWatch,
 } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
-import type { CallJudge } from "./call-judge.ts"
+import type { CallJudge } from "../days/call-judge.ts"
 import { Judge, type Use } from "./judge.ts"
 
 /** The statuses with which the server turns a request away before it looks at the token. */

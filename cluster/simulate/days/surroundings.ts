@@ -3,8 +3,8 @@
  * facts alone it knows which devices certainly have a quorum.
  */
 
-import type { Device } from "./device.ts"
-import type { Household } from "./household.ts"
+import type { Device } from "../availability/device.ts"
+import type { Household } from "../availability/household.ts"
 
 /** The devices are idle after this time without a message. */
 const IDLE_MS = 3_000

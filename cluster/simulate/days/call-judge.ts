@@ -12,7 +12,7 @@
  * 7. Advice without a warning never costs a login that worked.
  */
 
-import type { Judge } from "./judge.ts"
+import type { Judge } from "../story/judge.ts"
 
 const PROGRESS_MS = 60_000
 export const SILENT_MS = 15_000

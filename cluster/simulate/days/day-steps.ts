@@ -4,8 +4,8 @@ import { seededRandom } from "../../../src/core/base/random.ts"
 import { nameOf } from "../story/hearing.ts"
 import type { Counts } from "../story/tally.ts"
 import { pick } from "../world/pick.ts"
-import type { Device } from "./device.ts"
-import { HOUR_MS } from "./household.ts"
+import type { Device } from "../availability/device.ts"
+import { HOUR_MS } from "../availability/household.ts"
 import { type DayOptions, OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
 
 /** `other` is the next device of the household. */
