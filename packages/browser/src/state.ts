@@ -8,6 +8,7 @@ import { tokenFromJson } from "#remote"
 import { isOlder, type TokenVersion } from "#plugin/tokens"
 import {
   checkIsObject,
+  count,
   finite,
   flag,
   listOf,
@@ -150,6 +151,7 @@ const status = shape<Status>({
       self: flag,
       capability: maybe(oneOf("full", "owner-only", "witness")),
       role: maybe(oneOf("voter", "learner")),
+      votes: maybe(count),
     }),
   ),
 })

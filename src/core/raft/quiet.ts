@@ -14,7 +14,7 @@
  */
 
 import { preCampaign } from "./election.ts"
-import { majority } from "./quorum.ts"
+import { isQuorum } from "./quorum.ts"
 import { isAwaitingQuorum, probeAgain, quorumHeardAt, reportCommitAgain } from "./replication.ts"
 import { becomeFollower, searchLeader } from "./role.ts"
 import {
@@ -190,9 +190,7 @@ export function peerDisconnected(s: State, id: NodeId): void {
 
 /** True if a majority of the voters can be reached, as far as this node knows. */
 function isQuorumNear(s: State): boolean {
-  const { voters } = s.log.config
-  const near = voters.filter((id) => !s.down.has(id)).length
-  return voters.length > 0 && near >= majority(voters.length)
+  return isQuorum(s.log.config.voters, (id) => !s.down.has(id))
 }
 
 /** True if this node hears from a quorum. A peer that was asked nothing may be silent. */

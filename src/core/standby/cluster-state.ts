@@ -6,6 +6,7 @@
 
 import type { ClusterStatus } from "../ports/coordinator.ts"
 import type { OwnCause } from "../refresh/causes.ts"
+import { areQuorum, isReachable } from "../refresh/votes.ts"
 
 /**
  * - `available`: the cluster can refresh the shared login, or is trying to.
@@ -47,11 +48,9 @@ const CLUSTER_CAUSES: ReadonlySet<string> = new Set<OwnCause>([
 
 export function clusterFacts(report: MemberReport): ClusterFacts {
   const { cause, members } = report
-  const voters = members.filter(({ role }) => role === "voter")
-  const reachable = voters.filter(({ connected, self }) => connected || self)
   return {
     state: sharedStateOf(report),
-    isInMinority: reachable.length <= voters.length / 2,
+    isInMinority: !areQuorum(members, isReachable),
     isFullPeer:
       members.length > 1 && members.some(({ capability, self }) => self && capability === "full"),
     hasOtherFault: cause !== null && !CLUSTER_CAUSES.has(cause),

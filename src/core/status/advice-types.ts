@@ -42,6 +42,8 @@ export interface StageStatus {
     readonly capability?: Capability | undefined
     /** @defaultValue "voter" */
     readonly role?: "voter" | "learner" | undefined
+    /** @defaultValue 1 */
+    readonly votes?: number | undefined
   }[]
 }
 

@@ -61,11 +61,13 @@ export function hasQuorumAlone(status: AdviceStatus): boolean {
   return alwaysOn.length > voters.length / 2
 }
 
-/** True if two devices and the storage witness are the voters, so that each refreshes alone. */
+/** True if two or more devices and the storage witness are the voters, so each refreshes alone. */
 export function hasVotingStorage({ members }: Pick<AdviceStatus, "members">): boolean {
   const voters = members.filter(isVoter)
   const devices = voters.filter(isFull)
-  return voters.length === 3 && devices.length === 2 && voters.some(isStorage)
+  const storage = voters.find(isStorage)
+  if (storage === undefined || voters.length !== devices.length + 1) return false
+  return (storage.votes ?? 1) === devices.length - 1
 }
 
 export function isThirdDevice(status: AdviceStatus): boolean {

@@ -16,6 +16,7 @@ import {
   pageTexts,
   stageTexts,
 } from "./texts.ts"
+import { areQuorum, isReachable } from "../refresh/votes.ts"
 
 export type { StageStatus }
 export { reasonOf } from "./advice.ts"
@@ -259,13 +260,14 @@ function devicesOf({ steps }: Advice, type: "log-in" | "open-holder"): readonly 
 
 /** Names the voters that would restore the quorum: any one of them, or as many as are missing. */
 function devicesForQuorum({ members }: StageStatus, texts: PageTexts): string {
-  const voters = members.filter(({ role = "voter" }) => role === "voter")
-  const unreachable = voters.filter(({ connected, self }) => !connected && !self)
-  const missing = Math.floor(voters.length / 2) + 1 - (voters.length - unreachable.length)
-  if (missing > 1) return namesOf(unreachable.slice(0, missing)).join(texts.and)
+  const sufficeWith = (more: StageStatus["members"]): boolean =>
+    areQuorum(members, (one) => isReachable(one) || more.includes(one))
   // A device that sleeps may still look connected.
-  const others = members.filter(({ self }) => !self)
-  return namesOf(missing === 1 ? unreachable : others).join(texts.or)
+  if (sufficeWith([])) return namesOf(members.filter(({ self }) => !self)).join(texts.or)
+  const away = members.filter((one) => one.role !== "learner" && !isReachable(one))
+  const enough = away.filter((one) => sufficeWith([one]))
+  if (enough.length > 0) return namesOf(enough).join(texts.or)
+  return namesOf(away.filter((_, at) => !sufficeWith(away.slice(0, at)))).join(texts.and)
 }
 
 function namesOf(members: StageStatus["members"]): readonly string[] {

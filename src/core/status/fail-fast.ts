@@ -6,6 +6,7 @@
 import type { CauseCode, ReplayPolicy } from "../oauth/types.ts"
 import { reasonOf } from "./advice.ts"
 import type { StageCause } from "./status.ts"
+import { areQuorum, isReachable, type VotingMember } from "../refresh/votes.ts"
 import type { Reason } from "./texts.ts"
 
 /**
@@ -91,18 +92,12 @@ export const QUORUM_SEARCH_MS = 5_000
 /** What a caller sees of the voters. Any `ClusterStatus` fits. */
 interface QuorumStatus {
   readonly quorum: boolean
-  readonly members: readonly {
-    readonly role: "voter" | "learner"
-    readonly connected: boolean
-    readonly self: boolean
-  }[]
+  readonly members: readonly VotingMember[]
 }
 
 /** True if too few voters are reachable. If enough are, a slow election may still succeed. */
 export function lacksVoters({ members, quorum }: QuorumStatus): boolean {
-  const voters = members.filter(({ role }) => role === "voter")
-  const reachable = voters.filter(({ connected, self }) => connected || self)
-  return !quorum && reachable.length <= voters.length / 2
+  return !quorum && !areQuorum(members, isReachable)
 }
 
 /** True if the `fallback` option lets a member refresh the shared login without a quorum. */

@@ -6,7 +6,7 @@
  * rules of `planner/voters.ts`. So the user is told exactly what will happen.
  */
 
-import { majority } from "../raft/quorum.ts"
+import { isQuorum } from "../raft/quorum.ts"
 import type { Config } from "../raft/types.ts"
 import {
   type MemberPresence,
@@ -103,8 +103,8 @@ export function quorumCriticalMembers(view: VotersView): readonly MemberId[] {
 function storagePartners({ config, members, self }: VotersView): readonly MemberId[] {
   const { voters } = config
   const storage = members.find((one) => isStorageWitness(one.id) && isThere(one))
-  if (storage === undefined || voters.length !== 3 || !voters.includes(storage.id)) return []
-  const partners = members.filter((one) => one.isFull === true && voters.includes(one.id))
+  if (storage === undefined || !voters.includes(storage.id) || voters.length < 3) return []
+  const partners = members.filter((one) => one.isFull === true && areQuorum(config, [one, storage]))
   return partners.map(({ id }) => id).filter((id) => id !== self)
 }
 
@@ -114,9 +114,7 @@ function isThere({ leaving, upMs }: MemberPresence): boolean {
 
 /** Returns true if these members are a quorum. */
 function areQuorum({ voters }: Config, members: readonly MemberPresence[]): boolean {
-  return (
-    voters.filter((id) => members.some((one) => one.id === id)).length >= majority(voters.length)
-  )
+  return isQuorum(voters, (id) => members.some((one) => one.id === id))
 }
 
 /** The voters after this device has handed over. */

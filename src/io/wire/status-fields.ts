@@ -37,6 +37,7 @@ const MEMBER: Table<MemberStatus> = {
   id: text,
   name: text,
   role: oneOf("voter", "learner"),
+  votes: maybe(count),
   capability,
   connected: flag,
   generation: orNull(count),

@@ -8,7 +8,7 @@ import { QuorateError, deviceRemovedError } from "../../core/base/errors.ts"
 import type { Random } from "../../core/base/random.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import { lastIndexOf } from "../../core/raft/durability.ts"
-import { majority } from "../../core/raft/quorum.ts"
+import { isQuorum } from "../../core/raft/quorum.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
 import { newestPosition, recoveryLine } from "../../core/refresh/state/audit-log.ts"
 import { withSignedLine } from "../../core/refresh/state/roster.ts"
@@ -82,7 +82,7 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   }
   const able = survivors.filter(({ id }) => isFull(id) && !(id === self && waitsToRejoin))
   const best = able.toSorted(furthestFirst)[0] ?? own
-  const deciding = voters.filter((id) => answers.has(id) || (id === self && !waitsToRejoin))
+  const hasQuorum = isQuorum(voters, (id) => answers.has(id) || (id === self && !waitsToRejoin))
   // A device that joined while this one was away has the login, and would lose it.
   const caller = trust.unknownPeers.callers.find(
     (id) => !waitsToRejoin || answers.get(id)?.isFull !== false,
@@ -91,7 +91,7 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   // Only a full member can readmit this one, so a quorum of the others would not help.
   const isStranded = waitsToRejoin && !members.some(({ id }) => id !== self && isFull(id))
   const type =
-    deciding.length >= majority(voters.length) && !isStranded
+    hasQuorum && !isStranded
       ? "needless"
       : isElsewhere || caller !== undefined
         ? "elsewhere"

@@ -329,11 +329,13 @@ export class Peers {
       // For a member that this one never met, the disk has the time since which it is missing.
       const earlierMs = release === undefined ? null : (this.#lastSeenOnDisk[id] ?? null)
       const toldGeneration = peer?.newest?.epoch === state.epoch ? peer.newest.generation : null
+      const votes = config.voters.filter((one) => one === id).length
       return {
         id,
         name,
         capability,
-        role: config.voters.includes(id) ? "voter" : "learner",
+        role: votes > 0 ? "voter" : "learner",
+        ...(votes > 1 ? { votes } : {}),
         connected: self || this.isConnected(id),
         generation: self ? (state.pair?.generation ?? 0) : toldGeneration,
         lastSeen: self ? this.#clock.wallMs() : (peer?.seenMs ?? earlierMs),

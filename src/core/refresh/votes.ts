@@ -1,0 +1,26 @@
+/** Counts the votes of the members in a status, by Raft's own rule. */
+
+import { isQuorum } from "../raft/quorum.ts"
+
+/** Any `MemberStatus` fits, and documents these fields. */
+export interface VotingMember {
+  readonly role?: "voter" | "learner" | undefined
+  readonly votes?: number | undefined
+  readonly connected: boolean
+  readonly self: boolean
+}
+
+/** True if the members that pass `counts` are a quorum. */
+export function areQuorum<T extends VotingMember>(
+  members: readonly T[],
+  counts: (member: T) => boolean,
+): boolean {
+  const votes = members.flatMap((one) =>
+    one.role === "learner" ? [] : Array.from({ length: one.votes ?? 1 }, () => one),
+  )
+  return isQuorum(votes, counts)
+}
+
+export function isReachable({ connected, self }: VotingMember): boolean {
+  return connected || self
+}
