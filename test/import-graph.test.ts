@@ -148,14 +148,14 @@ describe("the boundaries", () => {
 })
 
 describe("the units of a member", () => {
-  const LOGIN = /^src\/member\/(?:refresh\/|(?:cluster-login|login|login-runner)\.ts)/
+  const LOGIN = /^src\/member\/(?:refresh|login)\//
   const MEMBERSHIP = /^src\/member\/membership\//
 
   test.each([
     ["raft/replicated-log.ts", "the login", LOGIN],
     ["raft/replicated-log.ts", "membership", MEMBERSHIP],
     ["membership/membership.ts", "the login", LOGIN],
-    ["cluster-login.ts", "membership", MEMBERSHIP],
+    ["login/cluster-login.ts", "membership", MEMBERSHIP],
   ])("%s imports nothing of %s", (unit, _, other) => {
     const reached = [...reachableFrom(LIBRARY, `src/member/${unit}`)]
 

@@ -11,7 +11,7 @@ import type { PlannerEffect, PlannerInput } from "../core/refresh/planner/types.
 import { releasedTypeName } from "../core/refresh/state/audit-log.ts"
 import type { ApplyResult, ClockReadings, LogEntry, MemberId } from "../core/refresh/types.ts"
 import { type Log, type LogFields, shortId } from "../core/ports/log.ts"
-import { isBarrier } from "./raft/views.ts"
+import { isBarrier } from "../core/refresh/barrier.ts"
 
 /** The event for a request that the planner has decided on. */
 export const SEND_LOG_EVENT = "sending the refresh request"

@@ -169,7 +169,7 @@ export function loginStage(
     trouble: planner.trouble,
     wallMs: at.wall,
     needsRefresh: planner.needsRefresh,
-    lacksAccessToken: lacksAccessToken(stateMachine.token),
+    lacksAccessToken: lacksAccessToken(stateMachine.tokens.current),
     heldUntilMs: heldMs === null ? null : at.wall + heldMs - at.now,
     mayResend: resendMs !== null,
     takeoverFromMs: (lock && takeoverFromMs(lock, resendMs, at.wall)) ?? undefined,

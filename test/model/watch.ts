@@ -8,7 +8,7 @@
  */
 
 import type { AppEntry, Write } from "../../src/core/raft/types.ts"
-import { isBarrier } from "../../src/member/raft/views.ts"
+import { isBarrier } from "../../src/core/refresh/barrier.ts"
 import { OwnLock } from "../../src/core/refresh/planner/own-lock.ts"
 import { NO_LOCK, type LogEntry } from "../../src/core/refresh/types.ts"
 import { type AppliedEntry, StateMachine } from "../../src/member/state/state-machine.ts"

@@ -53,9 +53,9 @@ test("each device can open what the manual says, also if it has kept its old key
       }
     }
     return [
-      opens(() => state.accessBox(pair!)),
-      opens(() => state.refreshToken(pair!)),
-      opens(() => state.clientSecret()),
+      opens(() => state.secrets.accessBox(pair!)),
+      opens(() => state.secrets.refreshToken(pair!)),
+      opens(() => state.secrets.clientSecret()),
     ]
   }
   const devices = [0, reader, witness, 1].map(opened)

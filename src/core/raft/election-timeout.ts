@@ -3,20 +3,8 @@
  * votes.
  */
 
-import { randomBetween } from "../base/random.ts"
 import type { State } from "./state.ts"
 import type { Millis } from "./types.ts"
-
-/**
- * Draws a new election timeout that starts now (Raft §5.2). The first attempts after a leader is
- * lost use short ones, because a caller is waiting for a token.
- */
-export function drawElectionDelay(s: State, attempts: number = s.attempts): void {
-  const share = attempts === 0 ? 1 : Math.min(1, 2 ** attempts / 8)
-  const shortest = share * s.timeoutMs
-  s.electionDelay = randomBetween(s.random, shortest, 2 * shortest)
-  s.electionAt = s.now + s.electionDelay
-}
 
 /** The election timeout grows up to this many times `electionMs`. */
 const LONGEST = 10

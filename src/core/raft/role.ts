@@ -3,8 +3,14 @@
  * node has to step down.
  */
 
-import { shortenTimeoutIfFast, drawElectionDelay } from "./election-timeout.ts"
-import { NO_FAILED_SEARCHES, saveHardState, settleProposal, type State } from "./state.ts"
+import { shortenTimeoutIfFast } from "./election-timeout.ts"
+import {
+  drawElectionDelay,
+  NO_FAILED_SEARCHES,
+  saveHardState,
+  settleProposal,
+  type State,
+} from "./state.ts"
 import type { NodeId, Term } from "./types.ts"
 
 /** Proposals that were waiting at this leader may still be committed under the next one. */

@@ -4,9 +4,8 @@
  * can miss the write.
  */
 
-import { drawElectionDelay } from "./election-timeout.ts"
 import { invariant } from "../base/assert.ts"
-import type { Random } from "../base/random.ts"
+import { type Random, randomBetween } from "../base/random.ts"
 import { Durability } from "./durability.ts"
 import { RaftLog } from "./log.ts"
 import { isWellFormed } from "./quorum.ts"
@@ -322,4 +321,15 @@ export function compactLog(s: State, index: Index, data: Uint8Array): void {
   const snapshot: Snapshot = { index, term, config, data }
   s.log.compact(snapshot)
   s.output.snapshot = { value: snapshot, keepTail: true }
+}
+
+/**
+ * Draws a new election timeout that starts now (Raft §5.2). The first attempts after a leader is
+ * lost use short ones, because a caller is waiting for a token.
+ */
+export function drawElectionDelay(s: State, attempts: number = s.attempts): void {
+  const share = attempts === 0 ? 1 : Math.min(1, 2 ** attempts / 8)
+  const shortest = share * s.timeoutMs
+  s.electionDelay = randomBetween(s.random, shortest, 2 * shortest)
+  s.electionAt = s.now + s.electionDelay
 }

@@ -3,7 +3,7 @@
  * worker is in `src/member/refresh-worker`.
  */
 
-import type { Epoch, Generation, Lineage, LockNumber } from "./types.ts"
+import type { Epoch, Generation, Lineage, LockNumber, TokenPair } from "./types.ts"
 
 /**
  * Names one request by its refresh token, its refresh lock and its attempt number under that lock.
@@ -44,3 +44,15 @@ export type AttemptRecord =
   | { readonly type: "answered"; readonly sealed: Uint8Array }
   /** Nothing was sent, and nothing will be. */
   | { readonly type: "void" }
+
+/**
+ * Names an attempt in the journal by the refresh token that it sends (`parent`), its refresh lock
+ * and its number.
+ */
+export const attemptKey = (pair: TokenPair, lock: number, attempt: number): AttemptKey => ({
+  epoch: pair.epoch,
+  generation: pair.generation,
+  parent: pair.lineage,
+  lock,
+  attempt,
+})

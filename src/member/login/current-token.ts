@@ -35,7 +35,7 @@ export class ServedToken {
   constructor(options: ServedTokenOptions) {
     this.#options = options
     this.#served = this.#newest()
-    this.#announced = options.stateMachine.token
+    this.#announced = options.stateMachine.tokens.current
   }
 
   token(): CurrentToken | null {
@@ -58,9 +58,9 @@ export class ServedToken {
     const { localLogout, planner, isRemoved, stateMachine } = this.#options
     if (isRemoved() || localLogout.verdict() !== "serve") return null
     const { uncommittedPair } = planner
-    if (uncommittedPair === null) return stateMachine.token
+    if (uncommittedPair === null) return stateMachine.tokens.current
     if (this.#uncommitted?.of !== uncommittedPair)
-      this.#uncommitted = { of: uncommittedPair, token: stateMachine.open(uncommittedPair) }
+      this.#uncommitted = { of: uncommittedPair, token: stateMachine.tokens.open(uncommittedPair) }
     return this.#uncommitted.token
   }
 

@@ -19,8 +19,7 @@ import type { SendExchange } from "../../core/ports/token-endpoint.ts"
 import type { MessageSender } from "../../core/ports/transport.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
-import type { PlannerInput } from "../../core/refresh/planner/types.ts"
-import type { QueueRank } from "../../core/refresh/planner/schedule.ts"
+import type { PlannerInput, QueueRank } from "../../core/refresh/planner/types.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type {
   ClusterState,
@@ -223,7 +222,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.#wakeUpAt = this.#wakeUpTimer(clock)
     this.#laterWakeUpAt = this.#wakeUpTimer(patientClock)
     this.#pair = stateMachine.state.pair
-    this.#isTokenReadable = stateMachine.token !== null
+    this.#isTokenReadable = stateMachine.tokens.current !== null
     this.#learnFromPair()
   }
 
@@ -359,7 +358,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.offlineSender.stateChanged()
     this.#learnFromPair()
     const { pair } = stateMachine.state
-    const isReadable = stateMachine.token !== null
+    const isReadable = stateMachine.tokens.current !== null
     if (pair === this.#pair && isReadable === this.#isTokenReadable) return false
     this.#pair = pair
     this.#isTokenReadable = isReadable
@@ -372,7 +371,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   #learnFromPair(): void {
     const { notes, programs, stateMachine } = this.#options
     const { members, pair, removed } = stateMachine.state
-    const box = (notes ?? programs) && pair && stateMachine.accessBox(pair)
+    const box = (notes ?? programs) && pair && stateMachine.secrets.accessBox(pair)
     if (!box) return
     notes?.learn(pair.epoch, box)
     // The programs that this device may serve depend on the pair and on the members.

@@ -24,10 +24,10 @@ import { differingSetting } from "../../io/wire/options/settings.ts"
 import { supportsIdempotencySecret } from "../compat/idempotency-secret.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import { type AccessBox, trimTokensToFit, newFacts } from "../state/access-box.ts"
-import { encryptTokenPair } from "../state/encrypted-tokens.ts"
+import { encryptTokenPair, clientSecretEncryptionContext } from "../state/encrypted-tokens.ts"
 import { lineagesToRemember, isKnownLogin } from "../state/known-login.ts"
 import { serializeRefreshSecret } from "../state/refresh-secret.ts"
-import { clientSecretEncryptionContext, type StateMachine } from "../state/state-machine.ts"
+import type { StateMachine } from "../state/state-machine.ts"
 
 /** What this device knows about logouts that the log may lack. See `local-logout.ts`. */
 export interface LogoutView {
@@ -79,15 +79,15 @@ export class LoginCommands {
       return keys.length > 0 && members.some(({ id }) => id === this.#options.self)
     })
     throwIfForbiddenHere("log in", this.#stateMachine.devices())
-    if (same && this.#stateMachine.clientSecret() === clientSecret) return
+    if (same && this.#stateMachine.secrets.clientSecret() === clientSecret) return
     const { clusterId } = this.#stateMachine.state
     // A device that was not told the secret can still change other settings.
     const isKept = clientSecret === null && settings.clientAuthentication !== "none"
-    const secret = isKept ? this.#stateMachine.clientSecret() : clientSecret
+    const secret = isKept ? this.#stateMachine.secrets.clientSecret() : clientSecret
     const secretBox =
       secret === null
         ? null
-        : this.#stateMachine.keyring.seal(
+        : this.#stateMachine.secrets.keyring.seal(
             Buffer.from(secret, "utf8"),
             clientSecretEncryptionContext(clusterId),
           )
@@ -141,7 +141,7 @@ export class LoginCommands {
     // Another process may have given the same tokens at the same moment.
     const sameToken = verdict.type === "ignored" ? this.#tokenOfKnownLogin(login, lineage) : null
     if (sameToken !== null) return sameToken
-    const token = this.#stateMachine.token
+    const token = this.#stateMachine.tokens.current
     if (verdict.type === "ignored" || token === null || token.epoch !== epoch) {
       throw new QuorateError(
         "TIMEOUT",
@@ -173,7 +173,7 @@ export class LoginCommands {
     if (tokens.accessToken !== login.tokens.accessToken) throw tokenTooLong("access token")
     return encryptTokenPair(
       this.#stateMachine.state.clusterId,
-      this.#stateMachine.keyring,
+      this.#stateMachine.secrets.keyring,
       this.#options.crypto,
       {
         epoch,
@@ -191,7 +191,7 @@ export class LoginCommands {
 
   #box(): AccessBox | null {
     const { pair } = this.#stateMachine.state
-    return pair && this.#stateMachine.accessBox(pair)
+    return pair && this.#stateMachine.secrets.accessBox(pair)
   }
 
   /**
@@ -202,7 +202,8 @@ export class LoginCommands {
    *   used refresh token can't bring it back, or if this device's user has logged out since.
    */
   #tokenOfKnownLogin(login: LoginTokens, lineage: Lineage): CurrentToken | null {
-    const { state, token } = this.#stateMachine
+    const { state, tokens } = this.#stateMachine
+    const token = tokens.current
     const verdict = this.#options.localLogout.verdict()
     if (login.after !== undefined || verdict === "end") return null
     if (!isKnownLogin(state, this.#box(), lineage, login)) return null

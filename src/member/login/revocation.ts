@@ -53,7 +53,7 @@ export async function revokeLogin(options: RevocationOptions): Promise<boolean> 
 
 /** Returns null if there is no login, or if this member may not open its refresh token. */
 function secretOf(stateMachine: StateMachine, pair: TokenPair | null): RefreshSecret | null {
-  return pair && tryOrNull(() => stateMachine.refreshSecret(pair))
+  return pair && tryOrNull(() => stateMachine.secrets.refreshSecret(pair))
 }
 
 /** Returns null if the server can't revoke logins. */
@@ -295,7 +295,8 @@ export class PendingRevocations {
     const { pair, provider } = stateMachine.state
     if (provider === null) return []
     const isAlone = pair === null || localLogout.verdict() === "end"
-    if (!isAlone && !(this.#endsOneLogin() && stateMachine.token?.isOwn === true)) return []
+    if (!isAlone && !(this.#endsOneLogin() && stateMachine.tokens.current?.isOwn === true))
+      return []
     return this.#logins.filter((login) => !this.#isTooOld(login) && !this.#isInUse(login))
   }
 

@@ -118,7 +118,10 @@ export class CarryOver {
     if (pair === null) return null
     const holder = lock === null ? null : this.#currentIdOf(lock.holder)
     const mayBeSpent = holder !== null && pair.lineage === currentPair?.lineage
-    if (oldCluster.token === null || !(mayBeSpent || isOlder(versionOf(stateMachine.state), pair)))
+    if (
+      oldCluster.tokens.current === null ||
+      !(mayBeSpent || isOlder(versionOf(stateMachine.state), pair))
+    )
       return null
     return {
       type: "inherit",
@@ -136,7 +139,13 @@ export class CarryOver {
   #reencrypted(oldCluster: StateMachine, pair: TokenPair): ResultEntry {
     const { identity, stateMachine, self } = this.#options
     const { clusterId } = stateMachine.state
-    const tokens = reencrypted(clusterId, pair, oldCluster.keyring, pair, stateMachine.keyring)
+    const tokens = reencrypted(
+      clusterId,
+      pair,
+      oldCluster.secrets.keyring,
+      pair,
+      stateMachine.secrets.keyring,
+    )
     const brought = { ...pair, ...tokens, by: self }
     return signResult(brought, null, clusterId, identity)
   }

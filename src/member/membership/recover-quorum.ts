@@ -122,7 +122,7 @@ function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void 
     wraps:
       whole.state.keys.length === 0
         ? []
-        : wrapKeysForNewMember(whole.state, whole.keyring, { ...me, id }),
+        : wrapKeysForNewMember(whole.state, whole.secrets.keyring, { ...me, id }),
     isRestored: oldDisk.hasLostLog || waitsToRejoin,
     awaitsLogin,
     dependsOnApi: whole.dependsOnApi(),

@@ -83,7 +83,7 @@ export class VersionAnnouncer {
     // An idle member can miss a sleep, and would then set its clock back by the age of the message.
     // A peer responds to `survey` with its current time, which corrects that.
     if (message.serverMs < beforeMs) transport.send(from, { type: "survey" })
-    stateMachine.timeChanged()
-    return stateMachine.token !== null
+    stateMachine.tokens.timeChanged()
+    return stateMachine.tokens.current !== null
   }
 }

@@ -10,11 +10,12 @@
 
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
-import type { ClusterState, LogEntry } from "../../core/refresh/types.ts"
+import type { ClusterState } from "../../core/refresh/types.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { StorageWitnessLink } from "../types.ts"
 import { COMMIT_TIMEOUT_MS, type Proposals } from "./proposals.ts"
 import type { RaftRunner } from "./runner.ts"
+import { BARRIER } from "../../core/refresh/barrier.ts"
 
 export interface LogViewsOptions {
   readonly clock: Clock
@@ -31,15 +32,8 @@ export interface LogViewsOptions {
   readonly storageWitness: StorageWitnessLink | undefined
 }
 
-/** No login has epoch 0, so every release commits this entry, and none changes its state. */
-export const BARRIER: LogEntry = { type: "logout", epoch: 0 }
-
 /** How long a confirmation may delay work that can do without it, in ms. */
 const OPTIONAL_MS = 10_000
-
-export function isBarrier(entry: LogEntry): boolean {
-  return entry.type === "logout" && entry.epoch === 0
-}
 
 export class LogViews {
   readonly #options: LogViewsOptions

@@ -158,8 +158,10 @@ export class PostRemovalResults {
   #opensAndMatches(pair: TokenPair): boolean {
     const { crypto, stateMachine } = this.#options
     const { clusterId } = stateMachine.state
-    const lineage = tryOrNull(() => crypto.lineage(clusterId, stateMachine.refreshToken(pair)))
-    return lineage === pair.lineage && tryOrNull(() => stateMachine.open(pair)) !== null
+    const lineage = tryOrNull(() =>
+      crypto.lineage(clusterId, stateMachine.secrets.refreshToken(pair)),
+    )
+    return lineage === pair.lineage && tryOrNull(() => stateMachine.tokens.open(pair)) !== null
   }
 }
 

@@ -11,7 +11,7 @@ import type { Watchdog } from "../../core/ports/refresh-worker.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { Proposals } from "../raft/proposals.ts"
-import { BARRIER } from "../raft/views.ts"
+import { BARRIER } from "../../core/refresh/barrier.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 
 export interface LockWatchOptions {

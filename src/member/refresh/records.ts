@@ -24,13 +24,8 @@ import {
 } from "../../core/refresh/types.ts"
 import type { RecordedAnswer, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint, SendExchange } from "../../core/ports/token-endpoint.ts"
-import {
-  isOtherAccount,
-  attemptKey,
-  grantedAtMs,
-  newestFirst,
-  type ResultBuilder,
-} from "./result.ts"
+import { isOtherAccount, grantedAtMs, newestFirst, type ResultBuilder } from "./result.ts"
+import { attemptKey } from "../../core/refresh/attempts.ts"
 import type { RefreshSecret } from "../state/refresh-secret.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { CurrentEndpoint } from "../types.ts"
@@ -92,7 +87,7 @@ export class JournalCleanup {
   async revokeWith(revokeLogin: () => Promise<boolean>): Promise<boolean> {
     const { stateMachine } = this.#options
     const { pair } = stateMachine.state
-    if (pair !== null) this.#revoked = tryOrNull(() => stateMachine.refreshSecret(pair))
+    if (pair !== null) this.#revoked = tryOrNull(() => stateMachine.secrets.refreshSecret(pair))
     try {
       const isOver = await revokeLogin()
       if (stateMachine.state.pair === null) this.forgetHistory()
@@ -218,7 +213,7 @@ export class JournalReader {
     const results: ResultEntry[] = []
     const refused: FoundInJournal["refused"][number][] = []
     // A new member reads pairs in the log before it reads the keys that open them.
-    const isOpen = stateMachine.token !== null
+    const isOpen = stateMachine.tokens.current !== null
     if (currentPair === null || endpoint === null || !isOpen) return { results, refused }
     // If there are several responses for one refresh token, the newest counts.
     const answers = worker.kept().toSorted(newestFirst)

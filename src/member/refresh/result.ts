@@ -52,6 +52,7 @@ import type { Targets } from "./targets.ts"
 import type { Reading, ServerClock } from "../time/server-clock.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { CurrentEndpoint } from "../types.ts"
+import { attemptKey } from "../../core/refresh/attempts.ts"
 
 /**
  * `busy` means that a refresh worker is still at work. `unsent` means that this request wasn't
@@ -76,18 +77,6 @@ export interface ResultBuilderOptions {
   readonly targets: Targets
   readonly worker: RefreshWorker
 }
-
-/**
- * Names an attempt in the journal by the refresh token that it sends (`parent`), its refresh lock
- * and its number.
- */
-export const attemptKey = (pair: TokenPair, lock: number, attempt: number): AttemptKey => ({
-  epoch: pair.epoch,
-  generation: pair.generation,
-  parent: pair.lineage,
-  lock,
-  attempt,
-})
 
 /**
  * A response, and when its request began if that was in this run. For an earlier run, only the
@@ -311,7 +300,7 @@ export class ResultBuilder {
     const { clusterId } = stateMachine.state
     // An omitted field means that the value is unchanged (RFC 6749 §5.1, §6).
     const secret = this.#nextSecret(currentPair, tokens.refreshToken)
-    const box = stateMachine.accessBox(currentPair)
+    const box = stateMachine.secrets.accessBox(currentPair)
     const issuedAtMs = this.#issuedAtMs(timed)
     const { lastFailure } = stateMachine.state
     const isLate =
@@ -326,7 +315,7 @@ export class ResultBuilder {
       target: this.#options.targets.ofLock(key.lock),
       issuedAtMs,
     })
-    const pair = encryptTokenPair(clusterId, stateMachine.keyring, crypto, {
+    const pair = encryptTokenPair(clusterId, stateMachine.secrets.keyring, crypto, {
       epoch: currentPair.epoch,
       generation: currentPair.generation + 1,
       parent: currentPair.lineage,
@@ -356,7 +345,7 @@ export class ResultBuilder {
   #nextSecret(currentPair: TokenPair, refreshToken: string | null): RefreshSecret {
     if (refreshToken !== null && !hasRefreshParameters(currentPair.refreshBox))
       return { refreshToken, refreshParameters: null }
-    const current = this.#options.stateMachine.refreshSecret(currentPair)
+    const current = this.#options.stateMachine.secrets.refreshSecret(currentPair)
     return { ...current, refreshToken: refreshToken ?? current.refreshToken }
   }
 
@@ -429,7 +418,7 @@ export function retryWaitLogFields(
  * target, the login's first token may have expired earlier.
  */
 function newestTokenEndsMs(stateMachine: StateMachine, pair: TokenPair): number {
-  const { others = [] } = stateMachine.accessBox(pair) ?? {}
+  const { others = [] } = stateMachine.secrets.accessBox(pair) ?? {}
   const newest = others.find(({ since }) => since === pair.generation)
   return newest === undefined ? expiresAtMs(pair) : newest.issuedAtMs + newest.lifetimeMs
 }

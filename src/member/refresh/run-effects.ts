@@ -8,7 +8,11 @@ import { pause } from "../../core/base/wait.ts"
 import type { Log } from "../../core/ports/log.ts"
 import { PLAIN, type ProposalMeaning, proposalName } from "../../core/refresh/proposal-name.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
-import type { PlannerEffect, PlannerInput } from "../../core/refresh/planner/types.ts"
+import type {
+  PlannerEffect,
+  PlannerInput,
+  LocalFallbackOutcome,
+} from "../../core/refresh/planner/types.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
 import { causeForDisplay } from "../../core/refresh/refusal-cause.ts"
 import {
@@ -35,7 +39,6 @@ import { GOING_TO_SLEEP, type SendConditions, TOO_LATE } from "./send-gate.ts"
 import type { OfflineSender } from "./send-offline.ts"
 import type { RefreshSender } from "./send.ts"
 import type { Targets } from "./targets.ts"
-import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
 
 export interface EffectRunnerOptions {
   readonly clock: Clock

@@ -33,7 +33,8 @@ import {
 import type { StateMachine } from "../state/state-machine.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { PeerCheckReceipt } from "./peer-check.ts"
-import { attemptKey, preparationFailureCause, newestFirst } from "./result.ts"
+import { preparationFailureCause, newestFirst } from "./result.ts"
+import { attemptKey } from "../../core/refresh/attempts.ts"
 
 /**
  * The sources of the facts that `maySend` decides on. All of them are required, so that a check

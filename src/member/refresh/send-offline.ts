@@ -7,7 +7,7 @@ import { tryOrNull } from "../../core/base/errors.ts"
 import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
-import type { LocalFallbackOutcome } from "../../core/refresh/planner/offline.ts"
+import type { LocalFallbackOutcome } from "../../core/refresh/planner/types.ts"
 import { SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
 import {
   type AttemptKey,
@@ -17,7 +17,8 @@ import {
   type TokenPair,
   type TokenVersion,
 } from "../../core/refresh/types.ts"
-import { attemptKey, isOtherAccount, type TimedExchange, retryWaitLogFields } from "./result.ts"
+import { isOtherAccount, type TimedExchange, retryWaitLogFields } from "./result.ts"
+import { attemptKey } from "../../core/refresh/attempts.ts"
 import {
   GOING_TO_SLEEP,
   type SendHistory,
@@ -60,7 +61,8 @@ export class OfflineSender {
       lock: null,
       target: null,
       prepare: () => {
-        const { refreshToken, refreshParameters } = this.#options.stateMachine.refreshSecret(pair)
+        const { refreshToken, refreshParameters } =
+          this.#options.stateMachine.secrets.refreshSecret(pair)
         return endpoint.prepare(refreshToken, refreshParameters)
       },
       send: async (request, { sends }) => {

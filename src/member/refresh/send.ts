@@ -36,7 +36,8 @@ import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { CurrentEndpoint } from "../types.ts"
-import { type AttemptResult, attemptKey, type ResultBuilder } from "./result.ts"
+import type { AttemptResult, ResultBuilder } from "./result.ts"
+import { attemptKey } from "../../core/refresh/attempts.ts"
 import {
   GOING_TO_SLEEP,
   type SendHistory,
@@ -199,7 +200,8 @@ export class RefreshSender {
     pair: TokenPair,
     target: TokenTarget | null,
   ): Promise<RefreshRequest> {
-    const { refreshToken, refreshParameters } = this.#options.stateMachine.refreshSecret(pair)
+    const { refreshToken, refreshParameters } =
+      this.#options.stateMachine.secrets.refreshSecret(pair)
     const prepare = (): Promise<PreparedRequest> =>
       endpoint.prepare(refreshToken, refreshParametersForTarget(refreshParameters, target), target)
     const request = await prepare()
@@ -430,7 +432,10 @@ export function endpointOfCluster(
     const isLimited = stateMachine.devices().some((one) => one.self && one.capability !== "full")
     if (isLimited && provider.secretBox !== null) return null
     if (built?.of !== provider) {
-      built = { of: provider, endpoint: build(provider.settings, stateMachine.clientSecret()) }
+      built = {
+        of: provider,
+        endpoint: build(provider.settings, stateMachine.secrets.clientSecret()),
+      }
     }
     return built.endpoint
   }

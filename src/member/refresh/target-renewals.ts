@@ -8,7 +8,8 @@ import type { Random } from "../../core/base/random.ts"
 import { isSameTarget, keyOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { OtherTargetToken } from "../../core/ports/coordinator.ts"
-import { type QueueRank, refreshLifetimeFraction } from "../../core/refresh/planner/schedule.ts"
+import { refreshLifetimeFraction } from "../../core/refresh/planner/schedule.ts"
+import type { QueueRank } from "../../core/refresh/planner/types.ts"
 import type { Demand, Generation } from "../../core/refresh/types.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 
@@ -61,7 +62,7 @@ export class TargetRenewals {
   }
 
   #tokenOf(target: TokenTarget): OtherTargetToken | undefined {
-    const { others = [] } = this.#options.stateMachine.token ?? {}
+    const { others = [] } = this.#options.stateMachine.tokens.current ?? {}
     return others.find((token) => isSameTarget(token.target, target))
   }
 

@@ -45,7 +45,7 @@ import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { MessageSender } from "../../core/ports/transport.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import { attemptKey } from "./result.ts"
+import { attemptKey } from "../../core/refresh/attempts.ts"
 
 export interface TargetsOptions {
   readonly worker: RefreshWorker
@@ -132,7 +132,7 @@ export class Targets {
 
   #named(proposal: string | undefined): TokenTarget | null | undefined {
     const { pair } = this.#options.stateMachine.state
-    const targets = (pair && this.#options.stateMachine.accessBox(pair)?.targets) ?? []
+    const targets = (pair && this.#options.stateMachine.secrets.accessBox(pair)?.targets) ?? []
     if (targets.length === 0) return null
     if (proposal === undefined || proposal === "") return undefined
     const meaning = meaningOf(proposal)
@@ -215,7 +215,7 @@ export class Targets {
    */
   #checkForTarget(pair: TokenPair, lock: LockNumber): void {
     const target = this.ofLock(lock)
-    const box = this.#options.stateMachine.accessBox(pair)
+    const box = this.#options.stateMachine.secrets.accessBox(pair)
     if (target == null || box === null) return
     const isNew = (token: Pick<OtherTargetToken, "since">): boolean =>
       token.since === pair.generation
@@ -283,13 +283,15 @@ export class Targets {
   #isFirstDue(): boolean {
     const { stateMachine } = this.#options
     const { pair } = stateMachine.state
-    const life = pair && stateMachine.accessBox(pair)?.life
+    const life = pair && stateMachine.secrets.accessBox(pair)?.life
     return pair !== null && life != null && pair.lifetimeMs < life.lifetimeMs * FIRST_SHARE
   }
 
   #token(): CurrentToken | null {
     const { planner, stateMachine } = this.#options
     const { uncommittedPair } = planner
-    return uncommittedPair === null ? stateMachine.token : stateMachine.open(uncommittedPair)
+    return uncommittedPair === null
+      ? stateMachine.tokens.current
+      : stateMachine.tokens.open(uncommittedPair)
   }
 }

@@ -6,10 +6,9 @@
 import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { MemberId, TokenPair } from "../../core/refresh/types.ts"
 import { ASSUMED_LIFETIME_SECONDS } from "../../core/oauth/answers/lifetime.ts"
-import type { Crypto, Keyring } from "../../core/ports/crypto.ts"
+import type { Crypto, Keyring, EncryptionContext } from "../../core/ports/crypto.ts"
 import { serializeAccessBox, type BoxContent } from "./access-box.ts"
 import { decryptRefreshSecret, encryptRefreshSecret } from "./refresh-secret.ts"
-import { encryptionContext } from "./state-machine.ts"
 
 export interface TokenPairContent extends BoxContent {
   readonly epoch: number
@@ -95,4 +94,19 @@ export function reencrypted(
       encryptionContext(clusterId, position, "refresh"),
     ),
   }
+}
+
+/** Returns what an encrypted token is bound to. It can't be decrypted as part of another pair. */
+export function encryptionContext(
+  clusterId: string,
+  pair: Pick<TokenPair, "epoch" | "generation" | "parent">,
+  purpose: "access" | "refresh",
+): EncryptionContext {
+  const { epoch, generation, parent } = pair
+  return { clusterId, epoch, generation, parent, purpose }
+}
+
+/** What the encrypted client secret is bound to. */
+export function clientSecretEncryptionContext(clusterId: string): EncryptionContext {
+  return { clusterId, epoch: 0, generation: 0, parent: null, purpose: "client-secret" }
 }

@@ -5,11 +5,11 @@
 
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { type ClusterState, expiresAtMs, type TokenPair } from "../../core/refresh/types.ts"
-import type { AccessBox } from "./access-box.ts"
+import type { Secrets } from "./secrets.ts"
 
 interface OpenedState {
   readonly state: ClusterState
-  accessBox(pair: TokenPair): AccessBox | null
+  readonly secrets: Secrets
 }
 
 /**
@@ -28,6 +28,6 @@ export function refreshableFromMs(stateMachine: OpenedState, pair: TokenPair): n
   const { provider } = stateMachine.state
   const known = provider && serverOfSettings(provider.settings)?.refreshWindowSeconds
   if (known != null) return expiresAtMs(pair) - known * 1_000 + MARGIN_MS
-  const isLate = stateMachine.accessBox(pair)?.refreshesLate === true
+  const isLate = stateMachine.secrets.accessBox(pair)?.refreshesLate === true
   return isLate ? expiresAtMs(pair) + ENDED_MS : null
 }

@@ -1,52 +1,31 @@
 /**
- * Applies committed entries to the cluster's state, and decrypts the current access token with this
- * member's keys. What an entry does is decided by core/refresh/state/apply.ts. An entry that cannot
- * be read has no effect on any member.
+ * Applies committed entries to the cluster's state. What an entry does is decided by
+ * core/refresh/state/apply.ts. An entry that cannot be read has no effect on any member.
  */
 
-import { omitUndefined } from "../../core/base/defined.ts"
-import { tryOrNull } from "../../core/base/errors.ts"
+import { tryOrNull, type QuorateError } from "../../core/base/errors.ts"
 import { invariant } from "../../core/base/assert.ts"
-import type { QuorateError } from "../../core/base/errors.ts"
-import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
-import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { AppEntry, Entry, Snapshot } from "../../core/raft/types.ts"
 import { applySigned, type SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { type AppliedStateAndVerdict, initialClusterState } from "../../core/refresh/state/apply.ts"
 import { newestPosition } from "../../core/refresh/state/audit-log.ts"
-import { HYBRID_WRAP_TAG } from "../../core/refresh/state/token-keys.ts"
 import { levelOfProposal, meaningOf } from "../../core/refresh/proposal-name.ts"
 import { LEVEL_MAX, levelOf, outdatedError } from "../../core/refresh/state/levels.ts"
-import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
-import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
-import {
-  type ApplyResult,
-  type ClusterState,
-  expiresAtMs,
-  type Generation,
-  type KeySet,
-  type LogEntry,
-  type MemberId,
-  type MemberInfo,
-  type ResultEntry,
-  type TokenPair,
-} from "../../core/refresh/types.ts"
 import type {
-  CurrentToken,
-  RefreshHoldTimes,
-  CurrentIdToken,
-} from "../../core/ports/coordinator.ts"
-import type { EncryptionContext, Keyring, Crypto, Identity } from "../../core/ports/crypto.ts"
+  ApplyResult,
+  ClusterState,
+  LogEntry,
+  MemberId,
+  MemberInfo,
+  ResultEntry,
+  TokenPair,
+} from "../../core/refresh/types.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import { decodeSnapshotData, encodeState, snapshotLogLevel } from "../../io/wire/entries.ts"
 import type { ServerClock } from "../time/server-clock.ts"
-import { type AccessBox, readAccessBox, type TokenLife } from "./access-box.ts"
-import { decryptRefreshSecret, type RefreshSecret } from "./refresh-secret.ts"
-import { refreshableFromMs } from "./refresh-window.ts"
 import { hasValidResultSignature, readEntry, signEntry } from "./signed-entries.ts"
-import { KEYS_IN_WRAP, listWrapsByPurpose, wrapContext } from "./token-keys.ts"
-
-/** At most this many tokens of a login raise the limit of refreshes. */
-const TOKENS_COUNTED = 3
+import { AccessTokens } from "./access-tokens.ts"
+import { Secrets } from "./secrets.ts"
 
 export interface StateMachineOptions {
   readonly crypto: Crypto
@@ -65,56 +44,38 @@ export interface AppliedEntry {
   readonly verdict: ApplyResult
 }
 
-/** Returns what an encrypted token is bound to. It can't be decrypted as part of another pair. */
-export function encryptionContext(
-  clusterId: string,
-  pair: Pick<TokenPair, "epoch" | "generation" | "parent">,
-  purpose: "access" | "refresh",
-): EncryptionContext {
-  const { epoch, generation, parent } = pair
-  return { clusterId, epoch, generation, parent, purpose }
-}
-
 export class StateMachine {
+  /** The encrypted parts of the state, as far as this member may read them. */
+  readonly secrets: Secrets
+  /** The access tokens of the state, as callers get them. */
+  readonly tokens: AccessTokens
   /**
    * The pair before the current one, while this member keeps it. `previous-tokens.ts` decides for
    * how long.
    */
   previousPair: TokenPair | null = null
+  readonly #options: StateMachineOptions
+  #state: ClusterState
+  #hasRevokedLogin = false
+  readonly #decoded = new WeakMap<Uint8Array, SignedEntry | null>()
+  /** The bytes of the entry that this member signed last. */
+  #lastSigned: Uint8Array = new Uint8Array()
+  #lastSnapshot: Uint8Array | null = null
+
+  constructor(options: StateMachineOptions, clusterId: string, members: readonly MemberInfo[]) {
+    this.#options = options
+    this.#state = initialClusterState(clusterId, members)
+    this.secrets = new Secrets(options, this.#state)
+    this.tokens = new AccessTokens(options, this.secrets, this.#state)
+  }
+
   /**
    * True if the newest logout also revoked the login at the server. It stays false after a restart
    * that found the logout only in a snapshot, because a login that should stay must never be
    * revoked.
    */
-  hasRevokedLogin = false
-  /**
-   * Called when token keys were opened that had to wait for the hybrid key, which is loaded late.
-   * See `Identity.hybridKey`.
-   */
-  keysOpened: () => void = () => {}
-  readonly #options: StateMachineOptions
-  #keyring: Keyring
-  #state: ClusterState
-  #token: CurrentToken | null = null
-  /** `ServerClock.guessedSinceMs` when the token was opened. */
-  #guessedSinceMs: number | null = null
-  /** The last decrypted box, because one refresh asks for it several times. */
-  #openedBox: { readonly of: TokenPair; readonly box: AccessBox } | null = null
-  readonly #decoded = new WeakMap<Uint8Array, SignedEntry | null>()
-  /** The bytes of the entry that this member signed last. */
-  #lastSigned: Uint8Array = new Uint8Array()
-  #lastSnapshot: Uint8Array | null = null
-  /** True if the key that opens hybrid wraps is loaded or is being loaded. */
-  #hasHybridKey = false
-
-  constructor(options: StateMachineOptions, clusterId: string, members: readonly MemberInfo[]) {
-    this.#options = options
-    this.#keyring = options.crypto.keyring()
-    this.#state = initialClusterState(clusterId, members)
-  }
-
-  get keyring(): Keyring {
-    return this.#keyring
+  get hasRevokedLogin(): boolean {
+    return this.#hasRevokedLogin
   }
 
   get state(): ClusterState {
@@ -128,7 +89,7 @@ export class StateMachine {
    */
   dependsOnApi({ pair, provider }: ClusterState = this.#state): boolean {
     if (pair === null || provider?.settings.replayPolicy.type !== "idempotent") return false
-    const box = this.accessBox(pair)
+    const box = this.secrets.accessBox(pair)
     return box === null || (box.targets ?? []).length > 0
   }
 
@@ -142,22 +103,6 @@ export class StateMachine {
     if (provider === null || !this.dependsOnApi(state)) return state
     const settings = { ...provider.settings, replayPolicy: { type: "strict" } } as const
     return { ...state, provider: { ...provider, settings } }
-  }
-
-  /** The current access token. Null if there is none, or if this member may not open it. */
-  get token(): CurrentToken | null {
-    const { guessedSinceMs } = this.#options.server
-    if (guessedSinceMs !== null && guessedSinceMs !== this.#guessedSinceMs) this.timeChanged()
-    return this.#token
-  }
-
-  /**
-   * Called when the server's time was corrected or guessed again, so the current token expires
-   * earlier or later.
-   */
-  timeChanged(): void {
-    this.#token = this.open(this.#state.pair)
-    this.#guessedSinceMs = this.#options.server.guessedSinceMs
   }
 
   /**
@@ -189,7 +134,7 @@ export class StateMachine {
 
   /** Notes whether a logout that took effect also revoked the login at the server. */
   noteLogout(id: string, { type }: LogEntry): void {
-    if (type === "logout") this.hasRevokedLogin = meaningOf(id).type === "revoking-logout"
+    if (type === "logout") this.#hasRevokedLogin = meaningOf(id).type === "revoking-logout"
   }
 
   /**
@@ -285,55 +230,15 @@ export class StateMachine {
     if (image !== null) this.#setState(image.state)
   }
 
-  /**
-   * Returns the refresh token of a pair and the refresh parameters of its login.
-   *
-   * @throws QuorateError `KEY_UNUSABLE` as `decryptRefreshSecret` does.
-   */
-  refreshSecret(pair: TokenPair): RefreshSecret {
-    const context = encryptionContext(this.#state.clusterId, pair, "refresh")
-    return decryptRefreshSecret(this.#keyring, pair.refreshBox, context)
-  }
-
-  /** Returns only the refresh token of a pair. @throws as {@link refreshSecret} does. */
-  refreshToken(pair: TokenPair): string {
-    return this.refreshSecret(pair).refreshToken
-  }
-
   /** All members, with a mark on this one. */
   devices(): readonly (MemberInfo & { readonly self: boolean })[] {
     return this.#state.members.map((info) => ({ ...info, self: info.id === this.#options.self }))
   }
 
-  /** Returns the client secret that the members share, or null if the client has none. */
-  clientSecret(): string | null {
-    const encrypted = this.#state.provider?.secretBox ?? null
-    if (encrypted === null) return null
-    return Buffer.from(
-      this.#keyring.open(encrypted, clientSecretEncryptionContext(this.#state.clusterId)),
-    ).toString("utf8")
-  }
-
   #setState(state: ClusterState): void {
-    const before = this.#state
     this.#state = state
-    if (state.pair === null) this.#openedBox = null
-    const keysMoved = state.keys !== before.keys
-    // A member that became a witness forgets all keys that it had.
-    if (keysMoved && isWitness(state, this.#options.self)) {
-      this.#keyring = this.#options.crypto.keyring()
-      this.#openedBox = null
-    }
-    if (keysMoved) this.#unwrapAll()
-    // Open the token again when the keys change, because a new member that reads the log from its
-    // beginning gets the pair before the keys for it. Open it again after a rejection too, because
-    // that counts as a refresh, and the token says when the next one is possible.
-    const isOther =
-      state.pair !== before.pair ||
-      state.misconfigured !== before.misconfigured ||
-      decodeRefusalCause(state.lastFailure)?.attempts !==
-        decodeRefusalCause(before.lastFailure)?.attempts
-    if (keysMoved || isOther) this.#token = this.open(state.pair)
+    this.secrets.stateChanged(state)
+    this.tokens.stateChanged(state)
   }
 
   /**
@@ -348,154 +253,4 @@ export class StateMachine {
     const isKnown = holders.includes(entry.pair.by)
     return isKnown && hasValidResultSignature(entry, this.#state.clusterId, this.#options.crypto)
   }
-
-  /** Decrypts the access token of a pair. Returns null if this member may not open it. */
-  open(pair: TokenPair | null): CurrentToken | null {
-    const box = pair && this.accessBox(pair)
-    if (pair === null || box === null) return null
-    // The pair's life has begun by now, even if the member that received the pair had a clock that
-    // was ahead.
-    const { server } = this.#options
-    const aheadMs = pair.issuedAtMs - server.issuedBy(pair.issuedAtMs)
-    const { accessToken, account, dpopKey, idToken, isOwn, lostScope, tokenType } = box
-    const { life, others = [], serverFields, target, targets } = box
-    // A server without DPoP binds nothing, whatever it was asked for.
-    const isBound = tokenType.toLowerCase() === "dpop"
-    const fromMs = this.#refreshableFromMs(pair) - aheadMs
-    const held = (of: Pick<TokenLife, "since" | "issuedAtMs">): RefreshHoldTimes =>
-      this.#heldUntil(
-        { ...pair, issuedAtMs: of.issuedAtMs - aheadMs },
-        of.since,
-        others.length,
-        fromMs,
-      )
-    return {
-      accessToken,
-      tokenType,
-      ...this.#endAt(expiresAtMs(pair) - aheadMs),
-      generation: pair.generation,
-      epoch: pair.epoch,
-      scope: pair.scope,
-      refreshedHere: pair.by === this.#options.self,
-      ...omitUndefined({
-        isOwn,
-        dpopKey: isBound ? dpopKey : undefined,
-        account,
-        lostScope,
-        idToken: idToken == null ? idToken : this.#idToken(idToken),
-        since: life?.since,
-        target,
-        targets,
-        serverFields,
-        halfLifeMs: this.#hasOneToken() ? undefined : pair.lifetimeMs / 2,
-      }),
-      ...(others.length > 0 && {
-        others: others.map(({ issuedAtMs, ...other }) => ({
-          ...other,
-          ...this.#endAt(issuedAtMs + other.lifetimeMs - aheadMs),
-          held: held({ since: other.since, issuedAtMs }),
-        })),
-      }),
-      held: held(life ?? { since: pair.generation, issuedAtMs: pair.issuedAtMs }),
-    }
-  }
-
-  /** True if the server invalidates a login's access token when it issues the next one. */
-  #hasOneToken(): boolean {
-    const { provider } = this.#state
-    return provider !== null && serverOfSettings(provider.settings)?.hasOneToken === true
-  }
-
-  /**
-   * Returns the earliest time at which a refresh may bring a new token. That is the expiry of the
-   * current one if the server issues none earlier, or has refused to.
-   */
-  #refreshableFromMs(pair: TokenPair): number {
-    const isRefused =
-      pair === this.#state.pair && decodeRefusalCause(this.#state.lastFailure) !== null
-    return isRefused ? expiresAtMs(pair) : (refreshableFromMs(this, pair) ?? 0)
-  }
-
-  /**
-   * Returns until when a token isn't replaced. A login with several tokens may be refreshed more
-   * often, because each token needs it.
-   *
-   * @param fromMs see {@link StateMachine.#refreshableFromMs}.
-   */
-  #heldUntil(pair: TokenPair, since: Generation, others: number, fromMs: number): RefreshHoldTimes {
-    const { refreshesMax = REFRESHES_MAX, server } = this.#options
-    const most = refreshesMax * Math.min(1 + others, TOKENS_COUNTED)
-    const { forLifeMs, onDemandMs } = earliestRefreshTimes(pair, this.#state, most)
-    return {
-      forLifeMs: server.uptimeAt(Math.max(since > 1 ? forLifeMs : 0, fromMs)),
-      onDemandMs: server.uptimeAt(Math.max(onDemandMs, fromMs)),
-    }
-  }
-
-  /**
-   * Returns everything that is encrypted with a pair's access token. Null if this member may not
-   * open it.
-   */
-  accessBox(pair: TokenPair): AccessBox | null {
-    if (this.#openedBox?.of === pair) return this.#openedBox.box
-    const context = encryptionContext(this.#state.clusterId, pair, "access")
-    const box = tryOrNull(() =>
-      readAccessBox(Buffer.from(this.#keyring.open(pair.accessBox, context)).toString("utf8")),
-    )
-    this.#openedBox = box && { of: pair, box }
-    return box
-  }
-
-  #idToken(text: string): CurrentIdToken {
-    return { text, ...this.#endAt(jwtExpiryMs(text) ?? 0) }
-  }
-
-  /** Converts a time of the server to this machine's clocks. */
-  #endAt(serverMs: number): Pick<CurrentToken, "expiresAtMs" | "endsAtUptimeMs"> {
-    const { server } = this.#options
-    const endsAtUptimeMs = server.uptimeAt(serverMs)
-    const { wallMs, uptimeMs } = server.read()
-    return { expiresAtMs: Math.round(wallMs + endsAtUptimeMs - uptimeMs), endsAtUptimeMs }
-  }
-
-  #unwrapAll(): void {
-    const opened = this.#state.keys.map((keys) => this.#unwrapKeys(keys))
-    if (this.#hasHybridKey || !opened.includes(false)) return
-    this.#hasHybridKey = true
-    const unwrapAgain = (): void => {
-      this.#unwrapAll()
-      this.#token = this.open(this.#state.pair)
-      this.keysOpened()
-    }
-    this.#options.identity.hybridKey().then(unwrapAgain, () => (this.#hasHybridKey = false))
-  }
-
-  /** @returns false if a hybrid wrap doesn't open, or doesn't open yet. */
-  #unwrapKeys({ number, wraps }: KeySet): boolean {
-    const { identity, self } = this.#options
-    const own = wraps.find(({ member }) => member === self)
-    let isOpen = true
-    for (const { purpose, sealed } of own ? listWrapsByPurpose(own, this.#state) : []) {
-      if (sealed === null || KEYS_IN_WRAP[purpose].every((kind) => this.#keyring.has(number, kind)))
-        continue
-      const context = wrapContext(this.#state.clusterId, number, purpose, self)
-      // Ignore a key that is broken or wasn't wrapped for this member. The member then does without
-      // it.
-      const added = tryOrNull(() => {
-        this.#keyring.add(number, purpose, identity.open(sealed, context))
-        return true
-      })
-      if (added === null && sealed[0] === HYBRID_WRAP_TAG) isOpen = false
-    }
-    return isOpen
-  }
-}
-
-function isWitness({ members }: ClusterState, self: MemberId): boolean {
-  return members.some(({ capability, id }) => id === self && capability === "witness")
-}
-
-/** What the encrypted client secret is bound to. */
-export function clientSecretEncryptionContext(clusterId: string): EncryptionContext {
-  return { clusterId, epoch: 0, generation: 0, parent: null, purpose: "client-secret" }
 }

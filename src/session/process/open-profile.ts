@@ -258,7 +258,12 @@ function withFallback(
  * does become the primary.
  */
 function warmUp(): void {
-  void import("./warm-up.ts").then(({ prepare }) => prepare()).catch(() => {})
+  void import("./warm-up.ts").then(({ prepare }) => prepare(openUnlogged)).catch(() => {})
+}
+
+/** Opens the profile of a warm-up, whose login isn't real. */
+export function openUnlogged(options: SessionOptions): Promise<Session> {
+  return openSession(options, { isShortLived: true, isLogged: false })
 }
 
 /**

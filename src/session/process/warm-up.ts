@@ -12,7 +12,6 @@ import type { TokenResponse } from "../../core/oauth/types.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
 import type { Session } from "../types.ts"
 import { loadPrimaryCode } from "./load-primary.ts"
-import { openSession } from "./open-profile.ts"
 import { WARM_UP_PREFIX } from "./restored-store.ts"
 
 /**
@@ -40,23 +39,28 @@ const TOKENS: TokenResponse = {
   subject: null,
 }
 
+/** Opens a session that is short-lived and writes no log. */
+type OpenUnlogged = (options: SessionOptions) => Promise<Session>
+
 let prepared: Promise<void> | null = null
 
-/** Loads what a primary process needs and runs it once. Further calls do nothing. */
-export function prepare(): Promise<void> {
-  return (prepared ??= loadAndWarmUp())
+/**
+ * Loads what a primary process needs and runs it once. Further calls do nothing.
+ *
+ * @param open absent in a process of 0.9.0 or older that loads this file after an update. Such a
+ *   process only loads the code.
+ */
+export function prepare(open?: OpenUnlogged): Promise<void> {
+  return (prepared ??= loadAndWarmUp(open))
 }
 
-async function loadAndWarmUp(): Promise<void> {
+async function loadAndWarmUp(open: OpenUnlogged | undefined): Promise<void> {
   await loadPrimaryCode(() => pause(PAUSE_FOR_APPLICATION_MS))
-  if (existsSync(STAGE)) await warmUp()
+  if (open !== undefined && existsSync(STAGE)) await warmUp(open)
 }
-
-const openUnlogged = (options: SessionOptions): Promise<Session> =>
-  openSession(options, { isShortLived: true, isLogged: false })
 
 /** Leaves no timer, file or packet behind. */
-export async function warmUp(): Promise<void> {
+export async function warmUp(openUnlogged: OpenUnlogged): Promise<void> {
   const profile = mkdtempSync(`${STAGE}/${WARM_UP_PREFIX}${process.pid}-`)
   try {
     for (const name of readdirSync(STAGE))

@@ -51,7 +51,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     return machine
   }
   let machine = replay()
-  if (machine.state.pair !== null && machine.token === null) {
+  if (machine.state.pair !== null && machine.tokens.current === null) {
     // The token keys of a hardened cluster are wrapped to a key that is loaded on demand.
     await identity.hybridKey()
     machine = replay()
@@ -61,16 +61,16 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
   if (hasLeft(storage, epoch)) return null
   const common = {
     member: self,
-    provider: { settings: provider.settings, clientSecret: machine.clientSecret() },
+    provider: { settings: provider.settings, clientSecret: machine.secrets.clientSecret() },
   }
   // The log may not show a logout yet.
   const { record } = readLogoutRecord(storage, { self, incarnation })
   const loggedOutEpoch = lastEpochOf(record.ends, machine.state)
   const loggedOut = { ...LOGGED_OUT, epoch: Math.max(epoch, loggedOutEpoch + 1) }
   if (pair === null) return { ...NO_ACCESS, ...common, ...loggedOut }
-  const { accessToken = "", request, target, targets } = machine.accessBox(pair) ?? {}
+  const { accessToken = "", request, target, targets } = machine.secrets.accessBox(pair) ?? {}
   const login = {
-    ...toReleasedSecret(machine.refreshSecret(pair)),
+    ...toReleasedSecret(machine.secrets.refreshSecret(pair)),
     ...common,
     epoch,
     subject: pair.subject,

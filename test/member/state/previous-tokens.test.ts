@@ -45,7 +45,7 @@ class Liar {
     currentPair = this.#stateMachine.state.pair,
     accessToken = "junk-access",
   ): ResultEntry {
-    const { keyring } = this.#stateMachine
+    const { keyring } = this.#stateMachine.secrets
     if (currentPair === null) throw new Error("no head")
     const forged = encryptTokenPair(CLUSTER, keyring, nodeCrypto, {
       epoch: currentPair.epoch,

@@ -5,7 +5,7 @@ import {
   decryptRefreshSecret,
   encryptRefreshSecret,
 } from "../../../src/member/state/refresh-secret.ts"
-import { encryptionContext } from "../../../src/member/state/state-machine.ts"
+import { encryptionContext } from "../../../src/member/state/encrypted-tokens.ts"
 
 const keyring = nodeCrypto.keyring()
 keyring.add(1, "refresh", new Uint8Array(32).fill(7))

@@ -12,7 +12,8 @@ import type { LogEntry, MemberInfo, TokenPair } from "../../../src/core/refresh/
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { auditLineBytesToSign } from "../../../src/member/state/signed-entries.ts"
-import { encryptionContext, StateMachine } from "../../../src/member/state/state-machine.ts"
+import { StateMachine } from "../../../src/member/state/state-machine.ts"
+import { encryptionContext } from "../../../src/member/state/encrypted-tokens.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
 import { memoryStorage } from "../../../cluster/simulate/world/storage.ts"
@@ -145,7 +146,8 @@ beforeEach(() => {
 })
 
 test("applying a whole log yields the newest pair, which permitted members can open", () => {
-  const { token, state } = stateMachine(...LOG)
+  const { tokens, state } = stateMachine(...LOG)
+  const token = tokens.current
 
   expect(token).toMatchObject({ accessToken: "AT", generation: 2, epoch: 1 })
   expect(state).toMatchObject({ lock: null, provider: { settings } })
@@ -186,12 +188,12 @@ test.each<[string, Uint8Array]>([
   ],
   ["a secret that is never sent", packed({ ...PROVIDER, secretBox: login.accessBox })],
 ])("an unreadable log entry changes nothing: %s", (_, data) => {
-  const { state, token } = before
+  const [state, token] = [before.state, before.tokens.current]
 
   expect(before.apply(raw(5, signed(data, before)))).toBe(null)
 
   expect(before.state).toBe(state)
-  expect(before.token).toBe(token)
+  expect(before.tokens.current).toBe(token)
 })
 
 test.each<[string, LogEntry, string]>([
@@ -201,14 +203,14 @@ test.each<[string, LogEntry, string]>([
   ["a signature of somebody else", result(pair(2, TOKENS, { by: OTHER })), "bad-signature"],
   ["a name that is no key", result(pair(2, TOKENS, { by: "nobody" })), "not-a-member"],
 ])("a refresh result with %s is ignored and changes nothing", (_, entry, refusal) => {
-  const { state, token } = before
+  const [state, token] = [before.state, before.tokens.current]
 
   const { verdict } = before.apply(raw(5, signed(encodeEntry(entry), before))) ?? {}
 
   expect(verdict).toEqual({ type: "ignored", refusal })
 
   expect(before.state).toBe(state)
-  expect(before.token).toBe(token)
+  expect(before.tokens.current).toBe(token)
 })
 
 /** Replaces one value of the entry by another one, which may still fit the other values. */
@@ -253,14 +255,14 @@ test("a corrupted log entry is applied whole or not at all, with the same outcom
       fc.constantFrom(...snapshots),
       (data, snapshot) => {
         const [one, two] = [restored(snapshot), restored(snapshot)]
-        const { state, token } = one
+        const [state, token] = [one.state, one.tokens.current]
         const entry = raw(4, signed(data, one))
 
         const applied = one.apply(entry)
 
         expect(two.apply(entry)).toEqual(applied)
         expect(two.state).toEqual(one.state)
-        const same = one.state === state && one.token === token
+        const same = one.state === state && one.tokens.current === token
         expect(applied?.verdict.type === "applied" || same).toBe(true)
         // Every accepted entry leaves a state that can be stored and sent.
         expect(decodeState(one.snapshot())).toEqual(one.state)
@@ -274,11 +276,11 @@ test("a corrupted snapshot is applied whole or not at all", () => {
   const snapshot = stateMachine(...LOG).snapshot()
   fc.assert(
     fc.property(damagedCopies([snapshot]), (data) => {
-      const { state, token } = before
+      const [state, token] = [before.state, before.tokens.current]
 
       hasNoUntypedError(() => before.restore(data))
 
-      const same = before.state === state && before.token === token
+      const same = before.state === state && before.tokens.current === token
       expect(before.state).toEqual(same ? state : decodeState(data))
     }),
     { numRuns: 300 },
@@ -294,9 +296,9 @@ test("a member that gets an unusable encrypted key has no token, and keeps worki
   ]) {
     const made = stateMachine(keys(access), LOGIN)
 
-    expect(made.keyring.has(1, "access")).toBe(false)
-    expect(made.keyring.has(1, "refresh")).toBe(true)
-    expect(made.token).toBe(null)
+    expect(made.secrets.keyring.has(1, "access")).toBe(false)
+    expect(made.secrets.keyring.has(1, "refresh")).toBe(true)
+    expect(made.tokens.current).toBe(null)
     expect(made.state.pair?.generation).toBe(1)
   }
 })
@@ -305,7 +307,7 @@ test("an encrypted pair whose content is not a token yields no token", () => {
   for (const content of [null, "AT", {}, { accessToken: 7, tokenType: "Bearer" }, []]) {
     const made = stateMachine(keys(), { type: "login", pair: pair(1, content) })
 
-    expect(made.token).toBe(null)
+    expect(made.tokens.current).toBe(null)
     expect(made.state.pair?.generation).toBe(1)
   }
 })

@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, utimesSync } from "node:fs"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
+import { openUnlogged } from "../../../src/session/process/open-profile.ts"
 import { warmUp } from "../../../src/session/process/warm-up.ts"
 import { removeFolder } from "../../helpers/folders.ts"
 
@@ -19,7 +20,7 @@ test.runIf(process.platform === "linux")(
     const stages = (): readonly string[] =>
       readdirSync("/dev/shm").filter((name) => name.startsWith(`quorate-rehearsal-${process.pid}-`))
 
-    const rehearsal = warmUp()
+    const rehearsal = warmUp(openUnlogged)
 
     expect(stages()).toHaveLength(1)
     await rehearsal
@@ -37,7 +38,7 @@ test.runIf(process.platform === "linux")("a warm-up writes nothing to the log", 
     said.mockRestore()
   })
 
-  await warmUp()
+  await warmUp(openUnlogged)
 
   expect(said.mock.calls).toEqual([])
 })

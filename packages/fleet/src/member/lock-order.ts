@@ -5,7 +5,7 @@
  */
 
 import { randomBetween, type Random } from "#base/random"
-import type { QueueRank } from "#internal/core/refresh/planner/schedule"
+import type { QueueRank } from "#internal/core/refresh/planner/types"
 import type { EntryOf, TokenPair } from "#internal/core/refresh/types"
 import { pause } from "#base/wait"
 import type { RecordLog } from "./record-log.ts"

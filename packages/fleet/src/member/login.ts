@@ -8,7 +8,7 @@ import { tryOrNull, isQuorateError, QuorateError } from "#base/errors"
 import { RESPONSE_TIMEOUT_MS } from "#internal/core/refresh/timings"
 import type { TokenTarget } from "#oauth/targets"
 import type { ProviderSettings } from "#oauth/types"
-import type { QueueRank } from "#internal/core/refresh/planner/schedule"
+import type { QueueRank } from "#internal/core/refresh/planner/types"
 import type {
   ClockReadings,
   LogEntry,
@@ -276,7 +276,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   /** Returns null if the client has no secret. */
   clientSecret(): string | null {
-    return this.#stateMachine.clientSecret()
+    return this.#stateMachine.secrets.clientSecret()
   }
 
   run<C extends CommandName>(

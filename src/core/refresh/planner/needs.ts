@@ -5,7 +5,8 @@
  */
 
 import type { ClockReadings, Demand, TokenPair, TokenVersion } from "../types.ts"
-import { type QueueRank, Schedule } from "./schedule.ts"
+import { Schedule } from "./schedule.ts"
+import type { QueueRank } from "./types.ts"
 
 export interface RefreshNeed extends Omit<Demand, "target"> {
   /** Only a target other than the first needs a token. The current access token is still good. */

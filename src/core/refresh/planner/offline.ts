@@ -8,24 +8,11 @@
 import type { Random } from "../../base/random.ts"
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
 import { issueDateErrorMs } from "../issue-date.ts"
-import {
-  type ClockReadings,
-  expiresAtMs,
-  type Lineage,
-  type Report,
-  type TokenPair,
-} from "../types.ts"
+import { type ClockReadings, expiresAtMs, type Lineage, type TokenPair } from "../types.ts"
 import { type Fallback, refreshesLocally } from "./may-send.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"
-
-/** The outcome of a local fallback attempt if it brought no pair. */
-export type LocalFallbackOutcome =
-  | {
-      readonly type: "unsent" | "in-doubt" | "misconfigured" | "rejected"
-      readonly cause: CauseCode
-    }
-  | Extract<Report, { type: "retry-later" }>
+import type { LocalFallbackOutcome } from "./types.ts"
 
 export type LocalFallbackStep =
   /** Ask every member that can be reached for a newer pair. */

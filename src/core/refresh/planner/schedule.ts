@@ -9,7 +9,7 @@ import { issueDateErrorMs } from "../issue-date.ts"
 import { isStorageWitness } from "../state/member-id.ts"
 import type { ClockReadings, Lineage, MemberId, MemberInfo, TokenPair } from "../types.ts"
 import type { RefreshPolicy } from "./refresh-policy.ts"
-import type { PlannerOptions } from "./types.ts"
+import type { PlannerOptions, QueueRank } from "./types.ts"
 
 const DAY_MS = 86_400_000
 /**
@@ -41,16 +41,6 @@ const AWAKE_MS = 120_000
 /** Long enough for a device to write its refresh lock to the storage witness, in ms. */
 const APART_GAP_MS = 5_000
 
-/**
- * Members refresh at different moments, in the order of this rank. Usually the first one refreshes,
- * and the other members find the new pair.
- */
-export interface QueueRank {
-  readonly rank: number
-  readonly of: number
-  /** True if the members may learn of each other's refreshes only by reading a storage witness. */
-  readonly mayBeApart?: boolean
-}
 const ALONE: QueueRank = { rank: 0, of: 1 }
 
 /**

@@ -6,7 +6,7 @@
 
 import { isFullMember } from "../state/members.ts"
 import type { ClockReadings, LockNumber, RefreshLock, Report, TokenPair } from "../types.ts"
-import type { LocalFallbackOutcome } from "./offline.ts"
+import type { LocalFallbackOutcome } from "./types.ts"
 import type { PlannerParts } from "./parts.ts"
 import type { PlannerView } from "./step-output.ts"
 

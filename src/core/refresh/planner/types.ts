@@ -17,10 +17,9 @@ import type {
   RefreshLock,
   LockNumber,
   EntryOf,
+  Report,
 } from "../types.ts"
-import type { LocalFallbackOutcome } from "./offline.ts"
 import type { RefreshPolicy } from "./refresh-policy.ts"
-import type { QueueRank } from "./schedule.ts"
 
 export type PlannerInput =
   /** An entry was applied. `ours` is true if this run has proposed it. */
@@ -171,3 +170,22 @@ export interface PlannerOptions {
    */
   readonly queueRank: (leader: MemberId | null, members: ClusterState["members"]) => QueueRank
 }
+
+/**
+ * Members refresh at different moments, in the order of this rank. Usually the first one refreshes,
+ * and the other members find the new pair.
+ */
+export interface QueueRank {
+  readonly rank: number
+  readonly of: number
+  /** True if the members may learn of each other's refreshes only by reading a storage witness. */
+  readonly mayBeApart?: boolean
+}
+
+/** The outcome of a local fallback attempt if it brought no pair. */
+export type LocalFallbackOutcome =
+  | {
+      readonly type: "unsent" | "in-doubt" | "misconfigured" | "rejected"
+      readonly cause: CauseCode
+    }
+  | Extract<Report, { type: "retry-later" }>

@@ -8,7 +8,6 @@
 import { isDeepStrictEqual } from "node:util"
 
 import type { ProviderSettings, ReplayPolicy } from "../../../core/oauth/types.ts"
-import type { ProviderOptions } from "./provider.ts"
 
 /**
  * These settings have no default. The client ID must be given, and the way of authentication
@@ -23,8 +22,18 @@ export const SETTING_DEFAULTS: Omit<ProviderSettings, WithoutDefault> = {
   replayPolicy: { type: "strict" },
 }
 
+/** The provider options that become settings. */
+interface GivenSettings {
+  readonly issuer?: string | undefined
+  readonly tokenEndpoint?: string | undefined
+  readonly clientId: string
+  readonly clientSecret?: string | undefined
+  readonly clientAuthentication?: ProviderSettings["clientAuthentication"] | undefined
+  readonly scope?: string | undefined
+}
+
 /** Returns the settings that the options choose, with the defaults for those that are missing. */
-export function settingsOf(given: ProviderOptions, replayPolicy: ReplayPolicy): ProviderSettings {
+export function settingsOf(given: GivenSettings, replayPolicy: ReplayPolicy): ProviderSettings {
   const { clientAuthentication, clientId, clientSecret, issuer, scope, tokenEndpoint } = given
   const usual = clientSecret === undefined ? "none" : "client_secret_basic"
   return {

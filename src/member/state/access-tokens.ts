@@ -1,0 +1,179 @@
+/**
+ * Presents a token pair to callers: its access token, with the expiry and the refresh rate limit
+ * converted to this machine's clocks.
+ */
+
+import { omitUndefined } from "../../core/base/defined.ts"
+import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
+import { serverOfSettings } from "../../core/oauth/servers/find.ts"
+import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
+import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
+import {
+  type ClusterState,
+  expiresAtMs,
+  type Generation,
+  type MemberId,
+  type TokenPair,
+} from "../../core/refresh/types.ts"
+import type {
+  CurrentToken,
+  RefreshHoldTimes,
+  CurrentIdToken,
+} from "../../core/ports/coordinator.ts"
+import type { ServerClock } from "../time/server-clock.ts"
+import type { TokenLife } from "./access-box.ts"
+import { refreshableFromMs } from "./refresh-window.ts"
+import type { Secrets } from "./secrets.ts"
+
+/** At most this many tokens of a login raise the limit of refreshes. */
+const TOKENS_COUNTED = 3
+
+export interface AccessTokensOptions {
+  readonly refreshesMax?: number | undefined
+  readonly self: MemberId
+  readonly server: ServerClock
+}
+
+export class AccessTokens {
+  readonly #options: AccessTokensOptions
+  readonly #secrets: Secrets
+  #state: ClusterState
+  #token: CurrentToken | null = null
+  /** `ServerClock.guessedSinceMs` when the token was opened. */
+  #guessedSinceMs: number | null = null
+
+  constructor(options: AccessTokensOptions, secrets: Secrets, state: ClusterState) {
+    this.#options = options
+    this.#secrets = secrets
+    this.#state = state
+    secrets.keysOpened.subscribe(() => (this.#token = this.open(this.#state.pair)))
+  }
+
+  stateChanged(state: ClusterState): void {
+    const before = this.#state
+    this.#state = state
+    // Open the token again when the keys change, because a new member that reads the log from its
+    // beginning gets the pair before the keys for it. Open it again after a rejection too, because
+    // that counts as a refresh, and the token says when the next one is possible.
+    const isOther =
+      state.keys !== before.keys ||
+      state.pair !== before.pair ||
+      state.misconfigured !== before.misconfigured ||
+      decodeRefusalCause(state.lastFailure)?.attempts !==
+        decodeRefusalCause(before.lastFailure)?.attempts
+    if (isOther) this.#token = this.open(state.pair)
+  }
+
+  /** The current access token. Null if there is none, or if this member may not open it. */
+  get current(): CurrentToken | null {
+    const { guessedSinceMs } = this.#options.server
+    if (guessedSinceMs !== null && guessedSinceMs !== this.#guessedSinceMs) this.timeChanged()
+    return this.#token
+  }
+
+  /**
+   * Called when the server's time was corrected or guessed again, so the current token expires
+   * earlier or later.
+   */
+  timeChanged(): void {
+    this.#token = this.open(this.#state.pair)
+    this.#guessedSinceMs = this.#options.server.guessedSinceMs
+  }
+
+  /** Decrypts the access token of a pair. Returns null if this member may not open it. */
+  open(pair: TokenPair | null): CurrentToken | null {
+    const box = pair && this.#secrets.accessBox(pair)
+    if (pair === null || box === null) return null
+    // The pair's life has begun by now, even if the member that received the pair had a clock that
+    // was ahead.
+    const { server } = this.#options
+    const aheadMs = pair.issuedAtMs - server.issuedBy(pair.issuedAtMs)
+    const { accessToken, account, dpopKey, idToken, isOwn, lostScope, tokenType } = box
+    const { life, others = [], serverFields, target, targets } = box
+    // A server without DPoP binds nothing, whatever it was asked for.
+    const isBound = tokenType.toLowerCase() === "dpop"
+    const fromMs = this.#refreshableFromMs(pair) - aheadMs
+    const held = (of: Pick<TokenLife, "since" | "issuedAtMs">): RefreshHoldTimes =>
+      this.#heldUntil(
+        { ...pair, issuedAtMs: of.issuedAtMs - aheadMs },
+        of.since,
+        others.length,
+        fromMs,
+      )
+    return {
+      accessToken,
+      tokenType,
+      ...this.#endAt(expiresAtMs(pair) - aheadMs),
+      generation: pair.generation,
+      epoch: pair.epoch,
+      scope: pair.scope,
+      refreshedHere: pair.by === this.#options.self,
+      ...omitUndefined({
+        isOwn,
+        dpopKey: isBound ? dpopKey : undefined,
+        account,
+        lostScope,
+        idToken: idToken == null ? idToken : this.#idToken(idToken),
+        since: life?.since,
+        target,
+        targets,
+        serverFields,
+        halfLifeMs: this.#hasOneToken() ? undefined : pair.lifetimeMs / 2,
+      }),
+      ...(others.length > 0 && {
+        others: others.map(({ issuedAtMs, ...other }) => ({
+          ...other,
+          ...this.#endAt(issuedAtMs + other.lifetimeMs - aheadMs),
+          held: held({ since: other.since, issuedAtMs }),
+        })),
+      }),
+      held: held(life ?? { since: pair.generation, issuedAtMs: pair.issuedAtMs }),
+    }
+  }
+
+  /** True if the server invalidates a login's access token when it issues the next one. */
+  #hasOneToken(): boolean {
+    const { provider } = this.#state
+    return provider !== null && serverOfSettings(provider.settings)?.hasOneToken === true
+  }
+
+  /**
+   * Returns the earliest time at which a refresh may bring a new token. That is the expiry of the
+   * current one if the server issues none earlier, or has refused to.
+   */
+  #refreshableFromMs(pair: TokenPair): number {
+    const isRefused =
+      pair === this.#state.pair && decodeRefusalCause(this.#state.lastFailure) !== null
+    return isRefused
+      ? expiresAtMs(pair)
+      : (refreshableFromMs({ secrets: this.#secrets, state: this.#state }, pair) ?? 0)
+  }
+
+  /**
+   * Returns until when a token isn't replaced. A login with several tokens may be refreshed more
+   * often, because each token needs it.
+   *
+   * @param fromMs see {@link AccessTokens.#refreshableFromMs}.
+   */
+  #heldUntil(pair: TokenPair, since: Generation, others: number, fromMs: number): RefreshHoldTimes {
+    const { refreshesMax = REFRESHES_MAX, server } = this.#options
+    const most = refreshesMax * Math.min(1 + others, TOKENS_COUNTED)
+    const { forLifeMs, onDemandMs } = earliestRefreshTimes(pair, this.#state, most)
+    return {
+      forLifeMs: server.uptimeAt(Math.max(since > 1 ? forLifeMs : 0, fromMs)),
+      onDemandMs: server.uptimeAt(Math.max(onDemandMs, fromMs)),
+    }
+  }
+
+  #idToken(text: string): CurrentIdToken {
+    return { text, ...this.#endAt(jwtExpiryMs(text) ?? 0) }
+  }
+
+  /** Converts a time of the server to this machine's clocks. */
+  #endAt(serverMs: number): Pick<CurrentToken, "expiresAtMs" | "endsAtUptimeMs"> {
+    const { server } = this.#options
+    const endsAtUptimeMs = server.uptimeAt(serverMs)
+    const { wallMs, uptimeMs } = server.read()
+    return { expiresAtMs: Math.round(wallMs + endsAtUptimeMs - uptimeMs), endsAtUptimeMs }
+  }
+}
