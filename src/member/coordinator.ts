@@ -4,7 +4,7 @@
  */
 
 import type { CommandTable } from "../core/ports/commands.ts"
-import type { Coordinator } from "../core/ports/coordinator.ts"
+import type { MemberCoordinator, TokenSource } from "../core/ports/coordinator.ts"
 import { assembleMember } from "./assemble.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
 import type { Member } from "./member.ts"
@@ -28,18 +28,24 @@ export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
 }
 
 /** @throws QuorateError kind `store` when the store cannot be read, or was never bootstrapped. */
-export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordinator {
+export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCoordinator {
   const member = assembleMember(options)
   const { storageWitness } = options
   storageWitness?.attach(member)
-  const { context, membership, replicatedLog } = member
+  const { context, membership, networkStart, replicatedLog } = member
   const { clock } = context
   const { snapshots, views } = replicatedLog.parts
   const { gracefulLeave } = membership
   const { loginRunner } = member.login
   let closing: Promise<void> | null = null
   let kickAtMs = -Infinity
-  const demand: Coordinator["demand"] = (wanted) => {
+  // Whatever may start a refresh or wait for a peer takes effect only when the network runs.
+  const withNetwork = (call: () => void): void => {
+    if (!networkStart.isPending) return call()
+    networkStart.after(async () => call()).catch((error: unknown) => member.stop(error))
+  }
+  const demand: TokenSource["demand"] = (wanted) => {
+    if (networkStart.isPending) return withNetwork(() => demand(wanted))
     storageWitness?.wanted()
     if (!replicatedLog.hasQuorum && clock.nowMs() >= kickAtMs) {
       kickAtMs = clock.nowMs() + KICK_MS
@@ -50,81 +56,61 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): Coordina
     loginRunner.demand(wanted)
   }
   const commands = commandsOf(member, options, demand)
-  const isRefreshingAtStorage = (): boolean => {
-    if ((storageWitness?.state ?? null) === null) return false
-    const { holder, inDoubtSince, nextAttemptAt, stage } = member.status()
-    if (loginRunner.planner.hasUncommittedResult) return true
-    if (holder !== null) return holder === options.self && inDoubtSince === null
-    // With a lock or a result the wait outlasts a failed call, because a shutdown's signal also
-    // ends git.
-    if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
-    // The storage may already have the lock entry.
-    return loginRunner.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
-  }
+  const isBusy = (): boolean => isRefreshingAtStorage(member, options)
   const close = async (): Promise<void> => {
-    await gracefulLeave.prepareFor("exit", isRefreshingAtStorage)
+    await gracefulLeave.prepareFor("exit", isBusy)
     await member.close()
   }
-  return afterNetworkStart(member, {
+  return {
+    clock,
     start: () => member.start({ servesBeforeNetwork: options.servesBeforeNetwork === true }),
     token: () => loginRunner.token(),
     demand,
-    used: (target) => {
-      loginRunner.used(target)
-      snapshots.tokenUsed()
-    },
-    hurry: () => loginRunner.decide({ type: "hurry" }),
-    provider: () => loginRunner.commands.provider(),
-    run: (command, argument) => {
-      storageWitness?.wanted()
-      return commands[command](argument)
-    },
-    catchUp: async () => storageWitness?.look(),
-    confirmState: async () => {
-      await views.confirmed(CONFIRM_MS)
-      return true
-    },
+    used: (target) =>
+      withNetwork(() => {
+        loginRunner.used(target)
+        snapshots.tokenUsed()
+      }),
     status: () => member.status(),
     subscribe: (listener) => loginRunner.subscribe(listener),
-    watchStatus: (listener) => loginRunner.changes.subscribe(listener),
+    // After the calls that wait for the network, so that a logout isn't lost.
+    close: () => networkStart.after(() => (closing ??= close())),
+    provider: () => loginRunner.commands.provider(),
+    run: (command, argument) =>
+      networkStart.after(() => {
+        storageWitness?.wanted()
+        return commands[command](argument)
+      }),
+    hurry: () => withNetwork(() => loginRunner.decide({ type: "hurry" })),
     suspend: async () => {
       member.pauseForSleep()
-      await gracefulLeave.prepareFor("sleep", isRefreshingAtStorage)
+      await gracefulLeave.prepareFor("sleep", isBusy)
     },
     resume: () => member.woke(),
-    close: () => (closing ??= close()),
-  })
+    catchUp: () => networkStart.after(async () => storageWitness?.look()),
+    confirmState: () => networkStart.after(() => views.confirmed(CONFIRM_MS).then(() => true)),
+    watchStatus: (listener) => loginRunner.changes.subscribe(listener),
+  }
 }
 
-/**
- * Makes the calls that may start a refresh or wait for a peer take effect when the network runs.
- */
-function afterNetworkStart(
-  member: Member,
-  direct: Coordinator & Required<Pick<Coordinator, "catchUp" | "confirmState" | "hurry">>,
-): Coordinator {
-  const { networkStart } = member
-  const later = (call: () => void): void => {
-    if (!networkStart.isPending) return call()
-    networkStart.after(async () => call()).catch((error: unknown) => member.stop(error))
-  }
-  return {
-    ...direct,
-    demand: (wanted) => later(() => direct.demand(wanted)),
-    used: (target) => later(() => direct.used(target)),
-    hurry: () => later(() => direct.hurry()),
-    run: (command, argument) => networkStart.after(() => direct.run(command, argument)),
-    catchUp: () => networkStart.after(() => direct.catchUp()),
-    confirmState: () => networkStart.after(() => direct.confirmState()),
-    // After the calls above, so that a logout isn't lost.
-    close: () => networkStart.after(() => direct.close()),
-  }
+function isRefreshingAtStorage(member: Member, options: ClusterCoordinatorOptions): boolean {
+  const { storageWitness } = options
+  const { loginRunner } = member.login
+  if ((storageWitness?.state ?? null) === null) return false
+  const { holder, inDoubtSince, nextAttemptAt, stage } = member.status()
+  if (loginRunner.planner.hasUncommittedResult) return true
+  if (holder !== null) return holder === options.self && inDoubtSince === null
+  // With a lock or a result the wait outlasts a failed call, because a shutdown's signal also
+  // ends git.
+  if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
+  // The storage may already have the lock entry.
+  return loginRunner.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
 }
 
 function commandsOf(
   member: Member,
   options: ClusterCoordinatorOptions,
-  demand: Coordinator["demand"],
+  demand: TokenSource["demand"],
 ): CommandTable {
   const { configured, handOut, makeTicket, setUpStorage, worker } = options
   const { context, membership, replicatedLog } = member

@@ -15,7 +15,7 @@ export type LoginFacts = Pick<CurrentToken, "serverFields" | "target" | "targets
 export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>
 
 export interface SessionHandover {
-  /** See `Coordinator.catchUp`. */
+  /** See `Administration.catchUp`. */
   catchUp(): Promise<void>
   loginFacts(): LoginFacts
   /**

@@ -5,7 +5,6 @@
 
 import { isQuorateError, sessionClosed, usageError } from "../core/base/errors.ts"
 import { reportHandover } from "../io/files/handover.ts"
-import type { Origins } from "../io/http/origins.ts"
 import { witnessRequest } from "../io/witness-storage/bucket-environment.ts"
 import { awaitLazyImport } from "../core/base/late.ts"
 import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
@@ -14,7 +13,6 @@ import { advise, advisesStandbyLogin, afterWaiting } from "../core/status/advice
 import { needsLoginFirst } from "../core/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
 import type { TakeOverPreview } from "../core/status/takeover-risk.ts"
-import type { Clock } from "../core/ports/clock.ts"
 import type {
   CommandReturnValue,
   CommandArgument,
@@ -47,9 +45,9 @@ import type { KnownProvider } from "./profile/inspect.ts"
 import { removeAbsent } from "./devices/remove-absent.ts"
 import { membersWithUnknownInviter, removeInvited } from "./devices/remove-invited.ts"
 import { SharedCalls } from "./shared-calls.ts"
-import type { FallbackCoordinator } from "./standby/coordinator.ts"
+import type { StandbySwitch } from "./standby/coordinator.ts"
 import { loginRequired } from "./tokens/token-errors.ts"
-import { TokenSession } from "./tokens/tokens.ts"
+import { TokenSession, type TokenSessionParts } from "./tokens/tokens.ts"
 import { publicToken } from "./tokens/token-types.ts"
 import type {
   EnsureLoginOptions,
@@ -72,9 +70,8 @@ import type {
 import { waitUntilCaughtUp } from "./status/wait-for-status.ts"
 import { waitForFirstVotes, waitForWitness } from "./devices/witness-setup.ts"
 
-export interface SessionDependencies {
+export interface SessionDependencies extends TokenSessionParts {
   readonly coordinator: Coordinator
-  readonly clock: Clock
   /**
    * The provider in this profile's settings. Null if the profile joined a cluster and knows the
    * provider only from its log.
@@ -85,29 +82,16 @@ export interface SessionDependencies {
    * secret to each device.
    */
   readonly sharedSecret?: () => string | null
-  /** The origins that may get the token from `fetch`. Any origin if absent. */
-  readonly origins?: Origins
   /** The application's keys for the bucket of a storage witness. */
   readonly witnessKeys?: BucketKeys | undefined
-  /** See `StatusFeed`. */
-  readonly startingMs?: number | undefined
-  /** Set if the tokens come through a gateway, because this program isn't a member. */
-  readonly via?: "gateway"
-  /**
-   * Returns true if this program may still resolve a rejection with this cause by itself. If
-   * absent, it can't.
-   */
-  readonly canRecoverFrom?: (cause: string) => boolean
-  /** Returns true if this device refreshes the shared login even without a quorum. */
-  readonly refreshesWithoutQuorum?: () => boolean
   /**
    * Makes an invitation. Absent if this program isn't a member and so has no profile to invite to.
    */
   readonly invite?: (options: InviteOptions) => Promise<ServedInvitation>
   /** Creates standby logins. Absent if this program has no profile. */
   readonly fallback?: Pick<
-    FallbackCoordinator,
-    "createStandby" | "standbyTemplate" | "verifyStandby" | "wasSharedLoginRejected"
+    StandbySwitch,
+    "createStandby" | "gaveUp" | "standbyTemplate" | "verifyStandby" | "wasSharedLoginRejected"
   >
   /** Makes the shared login. If absent, its code is loaded when it is first needed. */
   readonly interactiveLogin?: Pick<typeof InteractiveLogin, "logIn">
@@ -232,7 +216,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { coordinator, invite } = this.#parts
     try {
       await this.getToken({ signal })
-      if (this.status().stage === "relogin") await coordinator.catchUp?.()
+      if (this.status().stage === "relogin") await coordinator.catchUp()
       const { cause, stage } = this.status()
       // Programs behind a gateway and removed devices can't log in. They get the old token as long
       // as it is valid.
@@ -475,7 +459,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   // -- for packages: see `SessionHandover` ------------------------------------------------------
 
   async catchUp(): Promise<void> {
-    await this.#parts.coordinator.catchUp?.()
+    await this.#parts.coordinator.catchUp()
   }
 
   loginFacts(): LoginFacts {

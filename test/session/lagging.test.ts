@@ -49,6 +49,8 @@ class LaggingMember extends Announcer<CoordinatorEvent> {
 
   used(): void {}
 
+  async catchUp(): Promise<void> {}
+
   /** Like the planner, ignores a demand that names an outdated token. */
   demand({ generation }: Demand): void {
     if (this.#missed.length > 0) return

@@ -116,7 +116,7 @@ test("after a start, the user is asked for another device only once the search i
   } as const
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const coordinator = { status: () => cutOff }
+  const coordinator = { status: () => cutOff, watchStatus: () => () => {} }
   const feed = new StatusFeed({ clock: systemClock, coordinator, startingMs: 5_000 })
   const events: ClusterStatus[] = []
   feed.subscribe((status) => events.push(status))

@@ -223,7 +223,7 @@ describe("after the wall clock was set", () => {
     server.revoke(SHARED)
 
     await home.logInStandby(laptop)
-    await home.finish(laptop.application.coordinator.verifyStandby(new AbortController().signal))
+    await home.finish(laptop.application.fallback.verifyStandby(new AbortController().signal))
 
     expect(laptop.status().singleGrant).toBe(true)
   })

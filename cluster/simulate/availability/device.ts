@@ -4,12 +4,16 @@
  */
 
 import type { TokenResponse } from "../../../src/core/oauth/types.ts"
-import type { ClusterStatus, CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
+import type {
+  ClusterStatus,
+  CoordinatorEvent,
+  Coordinator,
+} from "../../../src/core/ports/coordinator.ts"
 import type { LoginRequests } from "../../../src/session/login/authorize.ts"
 import { logIn } from "../../../src/session/login/log-in.ts"
-import { FailoverCoordinator } from "../../../src/session/process/failover.ts"
+import { PrimaryProxy } from "../../../src/session/process/failover.ts"
 import { ClusterSession } from "../../../src/session/session.ts"
-import { FallbackCoordinator } from "../../../src/session/standby/coordinator.ts"
+import { StandbySwitch } from "../../../src/session/standby/coordinator.ts"
 import { type MemberClock, memberClock } from "../world/clock.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
@@ -17,8 +21,9 @@ import { SimulatedStandbyStore } from "./standby-store.ts"
 
 interface Application {
   readonly clock: MemberClock
-  readonly shared: FailoverCoordinator
-  readonly coordinator: FallbackCoordinator
+  readonly shared: PrimaryProxy
+  readonly fallback: StandbySwitch
+  readonly coordinator: Coordinator
   readonly session: ClusterSession
 }
 
@@ -68,10 +73,10 @@ export class Device {
       bootedAtMs: this.#bootedAtMs,
       detectsBusyLoop: true,
     })
-    const shared = new FailoverCoordinator(clock, async () => this.member.coordinator?.close())
+    const shared = new PrimaryProxy(clock, async () => this.member.coordinator?.close())
     this.member.start()
     if (this.member.coordinator !== null) shared.connect(this.member.coordinator)
-    const coordinator = new FallbackCoordinator({
+    const fallback = new StandbySwitch({
       shared,
       store: this.store,
       clock,
@@ -79,17 +84,18 @@ export class Device {
       hasNetwork: () => this.hasNetwork,
       log: null,
     })
+    const { coordinator } = fallback
     const session = new ClusterSession({
       coordinator,
-      fallback: coordinator,
+      fallback,
       clock,
       provider: null,
       interactiveLogin: { logIn: (options, parts) => logIn(options, { ...parts, loginRequests }) },
       invite: () => Promise.reject(new Error("a simulated device invites with `admit`")),
       release: () => {},
     })
-    this.#application = { clock, shared, coordinator, session }
-    await coordinator.start()
+    this.#application = { clock, shared, fallback, coordinator, session }
+    await fallback.start()
     coordinator.subscribe((event) => happened(this, event))
   }
 
@@ -125,9 +131,9 @@ export class Device {
 
   /** Does what `login({ standby: true })` does once the user has authorized it. */
   async logInStandby(tokens: TokenResponse): Promise<void> {
-    const { clock, coordinator } = this.application
-    const template = await coordinator.standbyTemplate()
-    await coordinator.createStandby({ tokens, issuedAtMs: clock.wallMs(), isOwn: true }, template)
+    const { clock, fallback } = this.application
+    const template = await fallback.standbyTemplate()
+    await fallback.createStandby({ tokens, issuedAtMs: clock.wallMs(), isOwn: true }, template)
   }
 
   get #profiles(): readonly SimulatedMember[] {

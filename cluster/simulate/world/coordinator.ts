@@ -11,7 +11,7 @@ import {
   type ClusterCoordinatorOptions,
 } from "../../../src/member/coordinator.ts"
 import type { LoginTokens, Newcomer, RecoverPreview } from "../../../src/core/ports/commands.ts"
-import type { Coordinator, CurrentToken } from "../../../src/core/ports/coordinator.ts"
+import type { CurrentToken, MemberCoordinator } from "../../../src/core/ports/coordinator.ts"
 
 interface CommandMethods {
   configure(settings: ProviderSettings, clientSecret: string | null): Promise<void>
@@ -27,7 +27,7 @@ interface CommandMethods {
   revoke(): Promise<boolean>
 }
 
-export interface SimulatedCoordinator extends Coordinator, CommandMethods {}
+export interface SimulatedCoordinator extends MemberCoordinator, CommandMethods {}
 
 /** @throws the same errors as `clusterCoordinator`. */
 export function simulatedCoordinator(options: ClusterCoordinatorOptions): SimulatedCoordinator {

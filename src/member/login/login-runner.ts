@@ -146,7 +146,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
   readonly #options: LoginRunnerOptions
   readonly #callersToken: ServedToken
   readonly #renewals: TargetRenewals
-  /** See `Coordinator.watchStatus`. */
+  /** See `Administration.watchStatus`. */
   readonly changes: ChangeNotifier = new ChangeNotifier()
   readonly #statusChanges: StatusChanges
   readonly #wakeUpAt: (at: number | null) => void

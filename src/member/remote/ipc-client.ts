@@ -83,8 +83,8 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
     })
   }
 
-  start(): Promise<void> {
-    return Promise.resolve()
+  get clock(): Clock {
+    return this.#options.clock
   }
 
   token(): CurrentToken | null {
@@ -113,6 +113,9 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
   #sendUses(): void {
     for (const note of this.#uses.splice(0)) this.#options.link.note(note)
   }
+
+  /** The primary process makes the attempts, at its own pace. */
+  hurry(): void {}
 
   provider(): ProviderSettings | null {
     return this.#view.provider

@@ -8,7 +8,12 @@ import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts
 import { raceWithAbort } from "../keep-alive.ts"
 import { isReady, waitUntil } from "../status/wait-for-status.ts"
 
-type Cluster = Pick<Coordinator, "catchUp" | "clock" | "confirmState" | "status">
+/**
+ * A running process of an older release loads the login's code after an update, and passes its own
+ * coordinator, which may lack the newer calls.
+ */
+type Cluster = Pick<Coordinator, "status"> &
+  Partial<Pick<Coordinator, "catchUp" | "clock" | "confirmState">>
 
 /** How long to wait for a coordinator that can't confirm its state, in ms. */
 const READY_MS = 10_000

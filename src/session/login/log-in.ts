@@ -16,7 +16,7 @@ import { newSigningKey } from "../../io/oauth/proofs.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { KnownProvider } from "../profile/inspect.ts"
-import type { FallbackCoordinator } from "../standby/coordinator.ts"
+import type { StandbySwitch } from "../standby/coordinator.ts"
 import {
   assertSecondLoginAllowed,
   revokesGrantsSeparately,
@@ -83,10 +83,7 @@ export async function logIn(
 }
 
 export interface StandbyLogInDependencies extends AttemptDependencies {
-  readonly fallback: Pick<
-    FallbackCoordinator,
-    "createStandby" | "standbyTemplate" | "verifyStandby"
-  >
+  readonly fallback: Pick<StandbySwitch, "createStandby" | "standbyTemplate" | "verifyStandby">
 }
 
 /** See `LoginOptions.standby`. Asks for the same access that the shared login has. */

@@ -2,9 +2,8 @@
 
 import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/status/fail-fast.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
-import { systemClock } from "../../io/machine/clock.ts"
 import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
-import { demandLogin } from "../tokens/demand-login.ts"
+import { loginDemand } from "../tokens/demand-login.ts"
 import { quorumNotFound, timedOut } from "../tokens/token-errors.ts"
 import { waitUntil } from "../status/wait-for-status.ts"
 
@@ -27,7 +26,7 @@ export async function hasStoredLogin(
 ): Promise<boolean> {
   const hasLogin = (status: ClusterStatus): boolean =>
     coordinator.token() !== null || (isWitness(status) && status.epoch > 0)
-  const { clock = systemClock } = coordinator
+  const { clock } = coordinator
   const searchEndsMs = clock.nowMs() + QUORUM_SEARCH_MS
   const isCutOff = (status: ClusterStatus): boolean =>
     clock.nowMs() >= searchEndsMs && lacksVoters(status)
@@ -36,10 +35,11 @@ export async function hasStoredLogin(
     (hasLogin(status) && (!wasRejected || status.ifClosed !== undefined)) ||
     isCutOff(status)
 
-  if (coordinator.token() === null) demandLogin(coordinator)
+  const demand = coordinator.token() === null ? loginDemand(coordinator.status()) : null
+  if (demand !== null) coordinator.demand(demand)
   await waitUntil(coordinator, signal, OWN_LOG_MS, (status) => !isApplyingOwnLog(status))
   await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
-  if (coordinator.status().stage === "relogin" && coordinator.catchUp !== undefined) {
+  if (coordinator.status().stage === "relogin") {
     await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
     await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
   }

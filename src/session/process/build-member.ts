@@ -32,7 +32,7 @@ import { hasMovedMark } from "../../member/membership/moved-mark.ts"
 import { createMdnsResponder, queryMdns } from "../../io/network/mdns.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import type { MakeTicket, MovingLogin } from "../../core/ports/commands.ts"
-import type { Coordinator } from "../../core/ports/coordinator.ts"
+import type { MemberCoordinator } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
 import type { Storage } from "../../core/ports/storage.ts"
@@ -192,7 +192,7 @@ export function buildMember(
   profile: Profile,
   storage: Storage,
   options: BuildMemberOptions,
-): Coordinator {
+): MemberCoordinator {
   const [{ directory, identity }, { settings }] = [profile, options]
   const { members } = settings.cluster
   const genesis = establishFirstLog(profile, storage, members)

@@ -38,15 +38,15 @@ interface Waiter {
   readonly fail: (error: QuorateError) => void
 }
 
-export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements Coordinator {
-  readonly #clock: Clock
+export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordinator {
+  readonly clock: Clock
   readonly #leave: () => Promise<void>
   readonly #waiters = new Set<Waiter>()
   readonly #changes = new ChangeNotifier()
   #current: Coordinator | null = null
   /**
    * True until the current primary process has caught up with what the last one reported. See
-   * {@link FailoverCoordinator.#atLeastLastReported}.
+   * {@link PrimaryProxy.#atLeastLastReported}.
    */
   #mayBeBehind = false
   #unsubscribe: () => void = () => {}
@@ -70,11 +70,11 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
 
   /**
    * @param leave closes the connection to the primary process, or ends the search for one.
-   *   {@link FailoverCoordinator.close} calls it once.
+   *   {@link PrimaryProxy.close} calls it once.
    */
   constructor(clock: Clock, leave: () => Promise<void>) {
     super()
-    this.#clock = clock
+    this.clock = clock
     this.#leave = leave
     this.#status = { ...INITIAL_CLUSTER_STATUS, cause: "starting", since: clock.wallMs() }
   }
@@ -90,15 +90,15 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#stageOfLastPrimary = this.#lastReported
     const stops = [
       coordinator.subscribe((event) => this.#passOn(event)),
-      coordinator.watchStatus?.(this.#changes.notify),
+      coordinator.watchStatus(this.#changes.notify),
     ]
-    this.#unsubscribe = () => stops.forEach((stop) => stop?.())
+    this.#unsubscribe = () => stops.forEach((stop) => stop())
     const token = this.token()
     this.#passOn({ type: "token", token })
     this.emit({ type: "status", status: this.status() })
     this.#demands = this.#demands.filter(
       (demand) =>
-        this.#clock.nowMs() - demand.atMs < FORGET_DEMAND_MS && isStillNeeded(demand, token),
+        this.clock.nowMs() - demand.atMs < FORGET_DEMAND_MS && isStillNeeded(demand, token),
     )
     for (const { atMs: _, ...demand } of this.#demands) coordinator.demand(demand)
     for (const waiter of this.#waiters) waiter.settle(coordinator)
@@ -141,10 +141,6 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#status = { ...this.#status, stage: "ready", epoch, expiresAt: expiresAtMs, generation }
   }
 
-  start(): Promise<void> {
-    return Promise.resolve()
-  }
-
   token(): CurrentToken | null {
     if (this.#current === null || this.#isBehind(this.#current)) return this.#token
     return this.#current.token()
@@ -153,7 +149,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   demand(demand: Demand): void {
     const target = demand.target ?? null
     const others = this.#demands.filter((one) => !isSameTarget(one.target ?? null, target))
-    this.#demands = [...others, { ...demand, atMs: this.#clock.nowMs() }]
+    this.#demands = [...others, { ...demand, atMs: this.clock.nowMs() }]
     this.#current?.demand(demand)
   }
 
@@ -162,7 +158,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   hurry(): void {
-    this.#current?.hurry?.()
+    this.#current?.hurry()
   }
 
   provider(): ProviderSettings | null {
@@ -184,13 +180,13 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
   }
 
   async catchUp(): Promise<void> {
-    await this.#current?.catchUp?.()
+    await this.#current?.catchUp()
   }
 
   async confirmState(): Promise<boolean> {
     const coordinator = await this.#currentOrNext()
     try {
-      return (await coordinator.confirmState?.()) === true
+      return await coordinator.confirmState()
     } catch (error) {
       if (this.#isCurrent(coordinator)) throw error
       return this.confirmState()
@@ -228,7 +224,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
 
   /** The last primary process's status, with its times recalculated for now. */
   #statusWithoutPrimary(trouble: string): ClusterStatus {
-    return statusNow({ status: this.#status, token: this.#token }, this.#clock, trouble)
+    return statusNow({ status: this.#status, token: this.#token }, this.clock, trouble)
   }
 
   /**
@@ -283,7 +279,7 @@ export class FailoverCoordinator extends Announcer<CoordinatorEvent> implements 
         settle: (coordinator) => (finish(), resolve(coordinator)),
         fail: (error) => (finish(), reject(error)),
       }
-      const cancel = this.#clock.timer(this.#clock.nowMs() + WAIT_FOR_PRIMARY_MS, () => {
+      const cancel = this.clock.timer(this.clock.nowMs() + WAIT_FOR_PRIMARY_MS, () => {
         const message =
           "the profile has had no primary process for " +
           `${WAIT_FOR_PRIMARY_MS / 1_000} s (${this.#trouble})`

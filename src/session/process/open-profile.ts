@@ -52,7 +52,7 @@ import {
   assertSameProvider,
 } from "../profile/settings.ts"
 import { ClusterSession } from "../session.ts"
-import { FallbackCoordinator } from "../standby/coordinator.ts"
+import { StandbySwitch } from "../standby/coordinator.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../devices/device-types.ts"
 import type * as InvitePart from "../invite/invite.ts"
@@ -145,7 +145,7 @@ async function open(
       assertSameProvider(withSecret, wanted, directory.path)
     }
     const fallback = withFallback(shared, joining, sealed)
-    coordinator = fallback
+    coordinator = fallback.coordinator
     await keepAliveDuring(fallback.start())
     const invitations = new Set<ServedInvitation>()
     return new ClusterSession({
@@ -220,11 +220,7 @@ function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): Pr
  * The standby login has its own primary election, so that it also works beside an older primary
  * process.
  */
-function withFallback(
-  shared: Coordinator,
-  parent: Joining,
-  key: AtRestCipher,
-): FallbackCoordinator {
+function withFallback(shared: Coordinator, parent: Joining, key: AtRestCipher): StandbySwitch {
   const { cluster, fallback, idleLimitMs } = parent.options
   const policy = refreshPolicyOf(parent.options)
   const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
@@ -242,7 +238,7 @@ function withFallback(
   const { directory, log } = parent
   const members = cluster?.members ?? null
   const store = new ProfileStandbyStore({ directory, key, members, open: openStandby })
-  return new FallbackCoordinator({
+  return new StandbySwitch({
     shared,
     store,
     clock: systemClock,

@@ -21,7 +21,7 @@ import type { Log } from "../../core/ports/log.ts"
 import type { HeldLock, MachineLock } from "../../core/ports/machine-lock.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
-import { FailoverCoordinator } from "./failover.ts"
+import { PrimaryProxy } from "./failover.ts"
 
 /** The member that runs in this process. */
 export interface PrimaryMember {
@@ -104,7 +104,7 @@ interface CurrentRole extends PrimaryMember {
 export class PrimaryElection {
   readonly #options: PrimaryElectionOptions
   /** The same object for the whole session. Closing it gives up the role. */
-  readonly coordinator: FailoverCoordinator
+  readonly coordinator: PrimaryProxy
   #currentRole: CurrentRole | null = null
   #seeking: Promise<void> = Promise.resolve()
   #closed = false
@@ -129,7 +129,7 @@ export class PrimaryElection {
 
   constructor(options: PrimaryElectionOptions) {
     this.#options = options
-    this.coordinator = new FailoverCoordinator(options.clock, () => this.#leave())
+    this.coordinator = new PrimaryProxy(options.clock, () => this.#leave())
   }
 
   /** Null between two primary processes. */

@@ -12,7 +12,7 @@ import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import { onNetworkChange } from "../../io/machine/network-change.ts"
 import { beforeSleep } from "../../io/machine/sleep-signal.ts"
 import { MemberPort } from "../../io/network/member-port.ts"
-import type { Coordinator } from "../../core/ports/coordinator.ts"
+import type { Administration, MemberCoordinator } from "../../core/ports/coordinator.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { HeldLock, MachineLock } from "../../core/ports/machine-lock.ts"
@@ -99,7 +99,7 @@ export async function hostProfile(
 }
 
 async function serve(
-  coordinator: Coordinator,
+  coordinator: MemberCoordinator,
   storage: Storage,
   profile: Profile,
   lock: HeldLock,
@@ -160,7 +160,7 @@ async function inOrder(steps: readonly (() => unknown)[]): Promise<void> {
  *
  * @returns a function that stops this.
  */
-function followMachine(coordinator: Coordinator): () => void {
+function followMachine(coordinator: Administration): () => void {
   const wake = (): void => coordinator.resume()
   let ends = [
     systemClock.timer(systemClock.nowMs() + STAYING_MS, () => {

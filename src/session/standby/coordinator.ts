@@ -1,6 +1,6 @@
 /**
  * The fallback of a device without a quorum. Presents the shared login and the standby login as one
- * coordinator, so that callers notice a switch only as a `token` event. If there is no standby
+ * token source, so that callers notice a switch only as a `token` event. If there is no standby
  * login, it passes everything through, and reports in the status when the user should create one.
  *
  * `core/standby/switch.ts` makes the decisions from the facts of `observer.ts`, and this class
@@ -11,7 +11,6 @@ import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import { omitUndefined } from "../../core/base/defined.ts"
 import { sessionClosed } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
-import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { Demand } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type {
@@ -27,10 +26,12 @@ import {
   type CoordinatorEvent,
   type CurrentToken,
   tokenFor,
+  type TokenSource,
 } from "../../core/ports/coordinator.ts"
 import { clusterFacts } from "../../core/standby/cluster-state.ts"
 import { sameToken } from "../../member/remote/ipc-client.ts"
 import { isDemandUnmet } from "../../member/login/waiting-callers.ts"
+import { coordinatorOf } from "../coordinator-of.ts"
 import { OpenDemands } from "./demands.ts"
 import { StandbyKeepAlive } from "./idle-use.ts"
 import { type RunningStandby, StandbyLogin, type StandbyOptions } from "./login.ts"
@@ -48,7 +49,9 @@ interface Update {
   readonly switchesNow?: boolean
 }
 
-export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements Coordinator {
+export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenSource {
+  /** This token source, with the administration of both logins. */
+  readonly coordinator: Coordinator
   readonly clock: Clock
   readonly #options: StandbyOptions
   readonly #standby: StandbyLogin
@@ -82,6 +85,14 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     })
     this.#idleUse = new StandbyKeepAlive(options.clock, options.idleLimitMs)
     this.#unsubscribe = options.shared.subscribe((event) => this.#sharedChanged(event))
+    this.coordinator = {
+      ...coordinatorOf(this, options.shared),
+      run: (command, argument) => this.#run(command, argument),
+      hurry: () => this.#hurry(),
+      suspend: () => this.#suspend(),
+      resume: () => this.#resume(),
+      watchStatus: (listener) => this.#watchStatus(listener),
+    }
   }
 
   /** Opens the standby login, if there is one. The shared coordinator must be running. */
@@ -107,6 +118,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#update()
   }
 
+  /** A caller has stopped waiting for the token that it demanded. */
   gaveUp(): void {
     this.#demands.fail()
     this.#update()
@@ -119,17 +131,13 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     else this.#update()
   }
 
-  hurry(): void {
-    this.#options.shared.hurry?.()
-    this.#usableStandby()?.coordinator.hurry?.()
-  }
-
-  provider(): ProviderSettings | null {
-    return this.#options.shared.provider()
+  #hurry(): void {
+    this.#options.shared.hurry()
+    this.#usableStandby()?.coordinator.hurry()
   }
 
   /** Commands are for the cluster. The standby login follows what they change. */
-  async run<C extends CommandName>(
+  async #run<C extends CommandName>(
     command: C,
     argument: CommandArgument<C>,
   ): Promise<CommandReturnValue<C>> {
@@ -144,14 +152,6 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     } finally {
       await this.#standby.check()
     }
-  }
-
-  async catchUp(): Promise<void> {
-    await this.#options.shared.catchUp?.()
-  }
-
-  async confirmState(): Promise<boolean> {
-    return (await this.#options.shared.confirmState?.()) === true
   }
 
   /** True if the log on the disk says so. The status does only once there is a quorum. */
@@ -183,14 +183,14 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     this.#update()
   }
 
-  async suspend(): Promise<void> {
+  async #suspend(): Promise<void> {
     await Promise.all([
       this.#options.shared.suspend(),
       this.#usableStandby()?.coordinator.suspend(),
     ])
   }
 
-  resume(): void {
+  #resume(): void {
     this.#demands.restart()
     this.#options.shared.resume()
     this.#usableStandby()?.coordinator.resume()
@@ -200,9 +200,9 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
     return this.#merged(this.#options.shared.status())
   }
 
-  watchStatus(listener: () => void): () => void {
-    const stops = [this.#changes.subscribe(listener), this.#options.shared.watchStatus?.(listener)]
-    return () => stops.forEach((stop) => stop?.())
+  #watchStatus(listener: () => void): () => void {
+    const stops = [this.#changes.subscribe(listener), this.#options.shared.watchStatus(listener)]
+    return () => stops.forEach((stop) => stop())
   }
 
   async close(): Promise<void> {
@@ -358,7 +358,7 @@ export class FallbackCoordinator extends Announcer<CoordinatorEvent> implements 
 }
 
 /** Asks a login for the token after its current one, whatever version the caller knows that by. */
-function demandNext(login: Coordinator, { force, target }: Pick<Demand, "force" | "target">): void {
+function demandNext(login: TokenSource, { force, target }: Pick<Demand, "force" | "target">): void {
   const token = login.token()
   if (token === null) return
   const generation = tokenFor(token, target ?? null)?.generation ?? 0

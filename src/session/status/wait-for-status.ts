@@ -2,7 +2,7 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 
-import type { Coordinator } from "../../core/ports/coordinator.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { otherDevices } from "../../core/status/devices.ts"
 import { systemClock } from "../../io/machine/clock.ts"
@@ -24,7 +24,7 @@ const STAYING_MS = 1_000
  * @throws the signal's reason.
  */
 export async function waitUntil(
-  session: Pick<Coordinator, "clock" | "status">,
+  session: Pick<Session, "status"> & { readonly clock?: Clock },
   signal: AbortSignal,
   withinMs: number,
   holds: (status: ClusterStatus) => boolean,

@@ -8,18 +8,20 @@ import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import { CATCH_UP_MS } from "../../core/refresh/token-request.ts"
 import { type Demand, isOlder, type TokenVersion } from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import {
+  type Administration,
   type ClusterStatus,
   type CoordinatorEvent,
   type CurrentToken,
   isTargetOfLogin,
   targetRejectionReason,
   tokenFor,
+  type TokenSource,
 } from "../../core/ports/coordinator.ts"
 import { REMINDER_MS } from "../../member/login/waiting-callers.ts"
-import { demandLogin } from "./demand-login.ts"
+import { loginDemand } from "./demand-login.ts"
 import { raceWithAbort } from "../keep-alive.ts"
-import type { SessionDependencies } from "../session.ts"
 import { targetRefused, targetUnknown } from "./token-errors.ts"
 import {
   bestTokenWhileRateLimited,
@@ -35,10 +37,19 @@ const SEEN_TOKENS_MAX = 16
 /** No event reports that a process has caught up, so a waiting call checks at this interval. */
 const CATCH_UP_POLL_MS = 25
 
-export type FeedParts = Pick<
-  SessionDependencies,
-  "clock" | "coordinator" | "canRecoverFrom" | "refreshesWithoutQuorum"
->
+export interface FeedParts {
+  readonly coordinator: TokenSource & Pick<Administration, "catchUp" | "hurry" | "watchStatus">
+  readonly clock: Clock
+  /**
+   * Returns true if this program may still resolve a rejection with this cause by itself. If
+   * absent, it can't.
+   */
+  readonly canRecoverFrom?: (cause: string) => boolean
+  /** Returns true if this device refreshes the shared login even without a quorum. */
+  readonly refreshesWithoutQuorum?: () => boolean
+  /** Learns that a caller has stopped waiting. Absent if this program has no profile. */
+  readonly fallback?: { gaveUp(): void }
+}
 
 /** A caller's options, with the checked target and the time that remains. */
 export interface TokenCall extends GetTokenOptions {
@@ -91,8 +102,6 @@ export class TokenFeed {
   /** True if `rejected` may name a token that is newer than the current one. */
   mayRejectNewer(rejected: string | undefined): boolean {
     if (rejected === undefined) return false
-    const { coordinator } = this.#parts
-    if (coordinator.catchUp === undefined && !mayHaveStaleToken(coordinator.status())) return false
     return ![...this.#seenTokens].some((seen) => isRejected(seen, rejected))
   }
 
@@ -111,21 +120,28 @@ export class TokenFeed {
     if (this.#closed !== null) throw this.#closed
   }
 
-  /** Waits for `Coordinator.catchUp`, as long as the caller allows. */
+  /** Waits for `Administration.catchUp`, as long as the caller allows. */
   async readStore({ signal, timeoutMs }: Pick<TokenCall, "signal" | "timeoutMs">): Promise<void> {
     const { clock, coordinator } = this.#parts
-    if (coordinator.catchUp === undefined) return
     const read = withTimeoutOrNull(clock, timeoutMs, coordinator.catchUp())
     await (signal === undefined ? read : raceWithAbort(read, signal))
   }
 
   /** Asks the coordinator for a token that is newer than `seen`, without waiting for it. */
-  demand(seen: TokenVersion | null, { force = false, target, ...rest }: DemandOptions): void {
+  demand(seen: TokenVersion | null, options: DemandOptions): void {
+    const demand = this.#demandAfter(seen, options)
+    if (demand !== null) this.#parts.coordinator.demand(demand)
+  }
+
+  #demandAfter(
+    seen: TokenVersion | null,
+    { force = false, target, ...rest }: DemandOptions,
+  ): Demand | null {
     const { coordinator } = this.#parts
     const epoch = seen?.epoch ?? coordinator.token()?.epoch
-    if (epoch === undefined) return demandLogin(coordinator)
+    if (epoch === undefined) return loginDemand(coordinator.status())
     const generation = seen?.generation ?? 0
-    coordinator.demand({ epoch, generation, force, target: target ?? undefined, ...rest })
+    return { epoch, generation, force, target: target ?? undefined, ...rest }
   }
 
   /** Demands a token that is newer than `seen`, and waits for it. */
@@ -150,11 +166,12 @@ export class TokenFeed {
     const wanted = { target, ...(!isRefused && { keepsToken: true }) }
     const stopReminding = this.#remind(() => this.demand(seen, { ...wanted, isReminder: true }))
     try {
-      if (failFast === true) coordinator.hurry?.()
-      this.demand(seen, { ...wanted, force })
+      if (failFast === true) coordinator.hurry()
+      const demand = this.#demandAfter(seen, { ...wanted, force })
+      if (demand !== null) coordinator.demand(demand)
       return await wait.token
     } catch (error) {
-      coordinator.gaveUp?.()
+      this.#parts.fallback?.gaveUp()
       throw error
     } finally {
       stopReminding()

@@ -47,9 +47,10 @@ export class TokenRenewal {
   }
 
   async run(): Promise<Renewed> {
+    const { clock, coordinator } = this.#parts
     const { rejected, target } = this.#call
     let token: CurrentToken | null = null
-    if (this.#parts.coordinator.token() === null) token = await this.#firstToken()
+    if (coordinator.token() === null) token = await this.#firstToken()
     else this.#replaced = this.#feed.current(target)
     for (;;) {
       // More tokens may be on their way, and the rejected one may be among them.
@@ -58,8 +59,14 @@ export class TokenRenewal {
         token = this.#feed.current(target)
       }
       if (token !== null && this.#endsWith(token)) break
-      token = await this.#nextUsableToken()
-      if (isSameToken(token, this.#replaced)) break
+      const seen = this.#replaced
+      const force =
+        this.#force && (seen === null || refreshHoldRemainingMs(seen, "force", clock) === 0)
+      const unusable = new UnusableTokens(seen, clock)
+      if (!force) unusable.throwIfRetryIsTooEarly(coordinator)
+      token = await this.#feed.next(seen, this.#inTime(), { force })
+      while (unusable.includes(token)) token = await this.#feed.next(token, this.#inTime())
+      if (isSameToken(token, seen)) break
       this.#noteOrigin(token)
     }
     return { token, isUnchanged: isSameToken(token, this.#replaced) }
@@ -86,18 +93,6 @@ export class TokenRenewal {
     if (leftMs > 0 && unmet === null) return true
     this.#replaced = token
     return leftMs > 0 && unmet !== null && refreshHoldRemainingMs(token, unmet, clock) > 0
-  }
-
-  async #nextUsableToken(): Promise<CurrentToken> {
-    const { clock, coordinator } = this.#parts
-    const seen = this.#replaced
-    const force =
-      this.#force && (seen === null || refreshHoldRemainingMs(seen, "force", clock) === 0)
-    const unusable = new UnusableTokens(seen, clock)
-    if (!force) unusable.throwIfRetryIsTooEarly(coordinator)
-    let token = await this.#feed.next(seen, this.#inTime(), { force })
-    while (unusable.includes(token)) token = await this.#feed.next(token, this.#inTime())
-    return token
   }
 
   #noteOrigin(token: CurrentToken): void {

@@ -4,6 +4,7 @@
  */
 
 import { fetchWith } from "../../io/http/fetch.ts"
+import type { Origins } from "../../io/http/origins.ts"
 import {
   isQuorateError,
   PendingRefreshError,
@@ -26,12 +27,11 @@ import {
   parseTargetOptions,
 } from "../check-options.ts"
 import { keepAliveDuring } from "../keep-alive.ts"
-import type { SessionDependencies } from "../session.ts"
 import { StatusFeed } from "../status/status-feed.ts"
 import { loginRequired, noValidToken, witnessHasNoTokens } from "./token-errors.ts"
 import { type FeedParts, type TokenCall, TokenFeed } from "./token-feed.ts"
 import { tokenForCaller, bestTokenWhileRateLimited, isSameToken, tokenFits } from "./token-match.ts"
-import { TokenRenewal } from "./token-renewal.ts"
+import { type Renewed, TokenRenewal } from "./token-renewal.ts"
 import { publicToken } from "./token-types.ts"
 import type { GetTokenOptions, SessionEvent, TargetSession, Token } from "../types.ts"
 
@@ -42,11 +42,18 @@ const TIMEOUT_MS = 30_000
  */
 const USED_EVERY_MS = 5_000
 
-type Parts = FeedParts & Pick<SessionDependencies, "origins" | "startingMs" | "via">
+export interface TokenSessionParts extends FeedParts {
+  /** The origins that may get the token from `fetch`. Any origin if absent. */
+  readonly origins?: Origins
+  /** See `StatusFeed`. */
+  readonly startingMs?: number | undefined
+  /** Set if the tokens come through a gateway, because this program isn't a member. */
+  readonly via?: "gateway"
+}
 
 /** The part of a session that has `getToken` and the events. `session.ts` adds the commands. */
 export class TokenSession {
-  readonly #parts: Parts
+  readonly #parts: TokenSessionParts
   readonly #feed: TokenFeed
   readonly #status: StatusFeed
   readonly #fetch: typeof fetch
@@ -58,7 +65,7 @@ export class TokenSession {
   #used: { readonly token: CurrentToken | null; readonly at: number } = { token: null, at: 0 }
   #lastAnnounced: CurrentToken | null = null
 
-  constructor(parts: Parts) {
+  constructor(parts: TokenSessionParts) {
     this.#parts = parts
     this.#feed = new TokenFeed(parts)
     this.#status = new StatusFeed(parts)
@@ -133,8 +140,7 @@ export class TokenSession {
     checkGetTokenOptions(options)
     this.#feed.checkTarget(target)
     if (mode === "cached-only") throw noValidToken()
-    const mayLook = !isConfirmed && coordinator.catchUp !== undefined
-    if (mayLook && needsLoginFirst(coordinator.status()))
+    if (!isConfirmed && needsLoginFirst(coordinator.status()))
       return this.#getAfter(options, (wait) => this.#feed.readStore(wait))
     this.#throwIfRefreshCannotHelp(requirement.force)
     const best = token && bestTokenWhileRateLimited(token, leftMs, requirement, clock)
@@ -145,9 +151,11 @@ export class TokenSession {
     const { timeoutMs = TIMEOUT_MS } = options
     const endsMs = clock.nowMs() + timeoutMs
     try {
-      return await this.#renew({ ...options, target, timeoutMs })
+      const call = { ...options, target, timeoutMs }
+      const renewal = new TokenRenewal(this.#feed, this.#parts, call)
+      return this.#handOut(await keepAliveDuring(renewal.run()), call)
     } catch (error) {
-      if (!mayLook || !isQuorateError(error) || error.code !== "LOGIN_REQUIRED") throw error
+      if (isConfirmed || !isQuorateError(error) || error.code !== "LOGIN_REQUIRED") throw error
       // A member that has just started may report that from its own log.
       const { epoch } = coordinator.status()
       const rest = { ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }
@@ -171,10 +179,8 @@ export class TokenSession {
     return this.#get({ ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }, true)
   }
 
-  async #renew(call: TokenCall): Promise<Token> {
+  #handOut({ isUnchanged, token }: Renewed, call: TokenCall): Token {
     const { clock, coordinator } = this.#parts
-    const renewal = new TokenRenewal(this.#feed, this.#parts, call)
-    const { isUnchanged, token } = await keepAliveDuring(renewal.run())
     coordinator.used(call.target ?? undefined)
     const requirement = { ...call, force: call.mode === "force" && isUnchanged }
     const leftMs = token.endsAtUptimeMs - clock.uptimeMs()
@@ -192,7 +198,7 @@ export class TokenSession {
     this.#feed.checkTarget(target)
     const { coordinator } = this.#parts
     // This call can't wait, but the next one then finds a login that was made elsewhere.
-    if (needsLoginFirst(coordinator.status())) void coordinator.catchUp?.()
+    if (needsLoginFirst(coordinator.status())) void coordinator.catchUp()
     this.#throwIfRefreshCannotHelp()
     this.#feed.demand(token, { target })
     throw new PendingRefreshError()

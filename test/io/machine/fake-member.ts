@@ -10,8 +10,11 @@ import type {
 } from "../../../src/core/ports/coordinator.ts"
 import { EXAMPLES } from "./command-examples.ts"
 import type { Demand } from "../../../src/core/refresh/types.ts"
+import type { Clock } from "../../../src/core/ports/clock.ts"
+import { systemClock } from "../../../src/io/machine/clock.ts"
 
 export class FakeMember implements Coordinator {
+  readonly clock: Clock = systemClock
   readonly heard: string[] = []
   readonly #listeners = new Set<(event: CoordinatorEvent) => void>()
   current: CurrentToken | null = null
@@ -21,8 +24,16 @@ export class FakeMember implements Coordinator {
   /** If true, calls never return. */
   stuck = false
 
-  start(): Promise<void> {
-    return Promise.resolve()
+  hurry(): void {}
+
+  async catchUp(): Promise<void> {}
+
+  async confirmState(): Promise<boolean> {
+    return false
+  }
+
+  watchStatus(): () => void {
+    return () => {}
   }
 
   token(): CurrentToken | null {

@@ -143,12 +143,12 @@ test("many callers of an IPC client share one look at the storage witness, and g
   const { coordinator, member } = await guest()
   const catchUp = vi.fn<() => Promise<void>>(async () => void (member.current = TOKEN))
   Object.assign(member, { catchUp })
-  await coordinator.catchUp?.()
+  await coordinator.catchUp()
   expect(catchUp).not.toHaveBeenCalled()
   member.told = { storageWitness: "ok" }
   await coordinator.suspend()
 
-  await Promise.all(Array.from({ length: 50 }, async () => coordinator.catchUp?.()))
+  await Promise.all(Array.from({ length: 50 }, async () => coordinator.catchUp()))
 
   expect(catchUp).toHaveBeenCalledOnce()
   expect(coordinator.token()).toEqual(TOKEN)
@@ -159,8 +159,8 @@ test("an IPC client has the confirmed state when the confirmation returns, or ge
   const confirmState = vi.fn<() => Promise<boolean>>(async () => Boolean((member.current = TOKEN)))
   Object.assign(member, { confirmState })
 
-  expect(await coordinator.confirmState?.()).toBe(true)
+  expect(await coordinator.confirmState()).toBe(true)
   expect(coordinator.token()).toEqual(TOKEN)
   confirmState.mockRejectedValue(new QuorateError("NO_QUORUM", "retryable", "too few"))
-  await expect(coordinator.confirmState?.()).rejects.toMatchObject({ code: "NO_QUORUM" })
+  await expect(coordinator.confirmState()).rejects.toMatchObject({ code: "NO_QUORUM" })
 })

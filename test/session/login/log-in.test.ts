@@ -48,6 +48,8 @@ async function withoutQuorum(
     },
     {
       coordinator: {
+        catchUp: async () => {},
+        confirmState: async () => false,
         resume: () => {},
         status: () => ({ ...status, quorum }) as never,
         subscribe: () => () => {},

@@ -8,7 +8,7 @@ import { statusNow } from "../../../src/member/remote/ipc-client.ts"
 import { SETTLED } from "../../../packages/cli/test/samples.ts"
 import type { LoginTokens } from "../../../src/core/ports/commands.ts"
 import type { CoordinatorEvent, CurrentToken } from "../../../src/core/ports/coordinator.ts"
-import { FailoverCoordinator } from "../../../src/session/process/failover.ts"
+import { PrimaryProxy } from "../../../src/session/process/failover.ts"
 import {
   memberClock,
   type Scheduler,
@@ -18,7 +18,7 @@ import { FakeMember } from "../../io/machine/fake-member.ts"
 
 interface Setting {
   readonly scheduler: Scheduler
-  readonly failover: FailoverCoordinator
+  readonly failover: PrimaryProxy
   readonly events: CoordinatorEvent[]
   readonly nowMs: number
 }
@@ -26,7 +26,7 @@ interface Setting {
 function setting(leave: () => Promise<void> = () => Promise.resolve()): Setting {
   const scheduler = virtualScheduler()
   const clock = memberClock(scheduler)
-  const failover = new FailoverCoordinator(clock, leave)
+  const failover = new PrimaryProxy(clock, leave)
   const events: CoordinatorEvent[] = []
   failover.subscribe((event) => events.push(event))
   return { scheduler, failover, events, nowMs: clock.wallMs() }

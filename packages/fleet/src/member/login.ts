@@ -48,6 +48,7 @@ import { fleetStatus, stageInputOf } from "./status.ts"
 import { pause, withTimeoutOrNull } from "#base/wait"
 import { LoginLockRank } from "./lock-order.ts"
 import type { FleetLoginOptions } from "./types.ts"
+import type { Clock } from "#internal/core/ports/clock"
 
 /**
  * Read a changed record this many times while the store fails. After that, wait until the store
@@ -257,6 +258,10 @@ export class FleetLogin implements Coordinator, LoginOwner {
     while (this.#log.isAskingOthers) await pause(this.#options.clock, 20)
   }
 
+  get clock(): Clock {
+    return this.#options.clock
+  }
+
   token(): CurrentToken | null {
     return this.#login.token()
   }
@@ -284,6 +289,14 @@ export class FleetLogin implements Coordinator, LoginOwner {
     argument: CommandArgument<C>,
   ): Promise<CommandReturnValue<C>> {
     return this.#commands[command](argument)
+  }
+
+  /** The processes of a fleet share one backoff, which no single caller ends. */
+  hurry(): void {}
+
+  /** A fleet has no Raft log. `catchUp` reads its record. */
+  confirmState(): Promise<boolean> {
+    return Promise.resolve(false)
   }
 
   suspend(): Promise<void> {

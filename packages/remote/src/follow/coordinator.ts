@@ -1,5 +1,5 @@
 /**
- * The coordinator of a program that uses the login of another tool. It reads the access token that
+ * The token source of a program that uses the login of another tool. It reads the access token that
  * the tool has saved, and waits until the tool saves a newer one.
  *
  * It never refreshes. The refresh token belongs to the tool. If it were used here too, most servers
@@ -7,15 +7,13 @@
  */
 
 import { Announcer } from "#base/announcer"
-import { QuorateError } from "#base/errors"
-import type { ProviderSettings } from "#oauth/types"
 import { INITIAL_CLUSTER_STATUS } from "#internal/io/wire/status-fields"
 import type { Clock } from "#internal/core/ports/clock"
 import type {
   ClusterStatus,
-  Coordinator,
   CoordinatorEvent,
   CurrentToken,
+  TokenSource,
 } from "#internal/core/ports/coordinator"
 import type { BorrowedToken } from "./token.ts"
 import { isValid } from "#internal/member/remote/ipc-client"
@@ -44,7 +42,7 @@ const CAUSES_WITHOUT_TOKEN = {
   elsewhere: "tool_token_elsewhere",
 } as const
 
-export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements Coordinator {
+export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements TokenSource {
   readonly #options: FollowerOptions
   #token: CurrentToken | null = null
   #subject: string | null = null
@@ -67,6 +65,10 @@ export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements
     this.#sinceMs = options.clock.wallMs()
   }
 
+  get clock(): Clock {
+    return this.#options.clock
+  }
+
   start(): Promise<void> {
     this.#readToken()
     return Promise.resolve()
@@ -87,18 +89,7 @@ export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements
 
   used(): void {}
 
-  provider(): ProviderSettings | null {
-    return null
-  }
-
-  run(): Promise<never> {
-    return Promise.reject(belongsToOtherTool())
-  }
-
-  suspend(): Promise<void> {
-    return Promise.resolve()
-  }
-
+  /** A watch may miss a change while the machine sleeps. */
   resume(): void {
     this.#readToken()
   }
@@ -192,10 +183,4 @@ export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements
 /** The tool has logged in with another account. An application has to notice that. */
 function isOtherAccount(subject: string | null, before: string | null): boolean {
   return subject !== null && before !== null && subject !== before
-}
-
-function belongsToOtherTool(): QuorateError {
-  return new QuorateError("USAGE", "usage", "this login belongs to another tool", {
-    hint: "use that tool, or open a session with a profile and log in",
-  })
 }

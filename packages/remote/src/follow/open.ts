@@ -15,6 +15,8 @@ import { parseLogOption, parseOriginsOption, wrongOptions } from "#internal/sess
 import { logEvents } from "#internal/session/status/log-events"
 import { ClusterSession } from "#internal/session/session"
 import type { FollowedTool, Session } from "#api/types"
+import { QuorateError } from "#base/errors"
+import { withoutMember } from "../without-member.ts"
 
 const POINTER = /^(?:\/(?:[^~/]|~[01])*)*$/
 
@@ -22,13 +24,17 @@ const POINTER = /^(?:\/(?:[^~/]|~[01])*)*$/
 export async function followTool(options: object): Promise<Session> {
   const { path, read = "" } = toolOf(options)
   const origins = parseOriginsOption(options)
-  const coordinator = new OtherToolCoordinator({
+  const source = new OtherToolCoordinator({
     clock: systemClock,
     read: () => tokenIn(path, read),
     watch: (changed) => watchFollowedFile(path, changed),
   })
-  logEvents(coordinator, openLog(parseLogOption(options)))
-  await coordinator.start()
+  logEvents(source, openLog(parseLogOption(options)))
+  await source.start()
+  const coordinator = {
+    ...withoutMember(source, belongsToOtherTool),
+    resume: () => source.resume(),
+  }
   const release = (): void => {}
   return new ClusterSession({ coordinator, clock: systemClock, origins, provider: null, release })
 }
@@ -64,4 +70,10 @@ function toolOf(options: object): FollowedTool {
   if (read === undefined || typeof read === "function") return { path, read } as FollowedTool
   if (typeof read === "string" && POINTER.test(read)) return { path, read }
   throw wrongOptions("follow.read: must be a JSON Pointer such as /tokens, or a function")
+}
+
+function belongsToOtherTool(): QuorateError {
+  return new QuorateError("USAGE", "usage", "this login belongs to another tool", {
+    hint: "use that tool, or open a session with a profile and log in",
+  })
 }

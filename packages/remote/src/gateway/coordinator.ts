@@ -1,21 +1,20 @@
 /**
- * The coordinator of a program without a profile, which gets its tokens from `quorate gateway`.
+ * The token source of a program without a profile, which gets its tokens from `quorate gateway`.
  * While the gateway is unreachable, the last token is used until it expires.
  */
 
 import { needsLoginFirst } from "#internal/core/status/fail-fast"
 import { Announcer } from "#base/announcer"
 import { QuorateError } from "#base/errors"
-import type { ProviderSettings } from "#oauth/types"
 import { isOlder, type Demand } from "#internal/core/refresh/types"
 import { memberEvent } from "#internal/io/machine/ipc/fields"
 import { INITIAL_CLUSTER_STATUS } from "#internal/io/wire/status-fields"
 import type { Clock } from "#internal/core/ports/clock"
 import type {
   ClusterStatus,
-  Coordinator,
   CoordinatorEvent,
   CurrentToken,
+  TokenSource,
 } from "#internal/core/ports/coordinator"
 import { GatewayClient, type ClientState } from "./client.ts"
 import {
@@ -37,14 +36,14 @@ interface State extends ClientState {
   readonly status: ClusterStatus
 }
 
-export class GatewayCoordinator extends Announcer<CoordinatorEvent> implements Coordinator {
-  readonly #clock: Clock
+export class GatewayCoordinator extends Announcer<CoordinatorEvent> implements TokenSource {
+  readonly clock: Clock
   readonly #client: GatewayClient<State, AnswerHead>
   #started: () => void = () => {}
 
   constructor({ address, clock }: GatewayDependencies) {
     super()
-    this.#clock = clock
+    this.clock = clock
     this.#client = new GatewayClient<State, AnswerHead>({
       state: {
         token: null,
@@ -88,32 +87,8 @@ export class GatewayCoordinator extends Announcer<CoordinatorEvent> implements C
     this.#client.used()
   }
 
-  provider(): ProviderSettings | null {
-    return null
-  }
-
-  /** Rejects all commands that change the login or the cluster. */
-  run(): Promise<never> {
-    const error = new QuorateError(
-      "USAGE",
-      "usage",
-      "this operation is not available through a gateway",
-      {
-        hint: "use a session with a profile, on a device that shares the login",
-      },
-    )
-    return Promise.reject(error)
-  }
-
-  /** Only a member has something to do before the machine sleeps. */
-  suspend(): Promise<void> {
-    return Promise.resolve()
-  }
-
-  resume(): void {}
-
   status(): ClusterStatus {
-    return statusNow(this.#client.state, this.#clock, this.#client.state.trouble)
+    return statusNow(this.#client.state, this.clock, this.#client.state.trouble)
   }
 
   close(): Promise<void> {
@@ -125,7 +100,7 @@ export class GatewayCoordinator extends Announcer<CoordinatorEvent> implements C
     if (event === "member") this.emit({ type: event, ...memberEvent(value, event) })
     if (event === "status") return { ...state, status: statusFromGateway(value), trouble: null }
     return event === "token"
-      ? withToken(state, tokenFromGateway(value, this.#clock), this.#clock)
+      ? withToken(state, tokenFromGateway(value, this.clock), this.clock)
       : state
   }
 

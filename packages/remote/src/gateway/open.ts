@@ -13,16 +13,18 @@ import { keepAliveDuring } from "#internal/session/keep-alive"
 import { logEvents } from "#internal/session/status/log-events"
 import { ClusterSession } from "#internal/session/session"
 import type { Session } from "#api/types"
+import { QuorateError } from "#base/errors"
+import { withoutMember } from "../without-member.ts"
 
 /** @throws QuorateError `INVALID_OPTIONS`, `GATEWAY_REFUSED`. */
 export async function openThroughGateway(options: object): Promise<Session> {
   const address = addressOf(options)
   const origins = parseOriginsOption(options)
-  const coordinator = new GatewayCoordinator({ address, clock: systemClock })
-  logEvents(coordinator, openLog(parseLogOption(options)))
-  await keepAliveDuring(coordinator.start())
+  const source = new GatewayCoordinator({ address, clock: systemClock })
+  logEvents(source, openLog(parseLogOption(options)))
+  await keepAliveDuring(source.start())
   return new ClusterSession({
-    coordinator,
+    coordinator: withoutMember(source, needsProfile),
     clock: systemClock,
     origins,
     provider: null,
@@ -42,4 +44,10 @@ function addressOf(options: object): GatewayAddress {
   if (problem !== null) throw wrongOptions(`cluster.gateway: ${problem}`)
   if (typeof secret === "string" && /^[\w.~+/=-]+$/.test(secret)) return { url, secret }
   throw wrongOptions("cluster.secret: must be a secret that the gateway knows")
+}
+
+function needsProfile(): QuorateError {
+  return new QuorateError("USAGE", "usage", "this operation is not available through a gateway", {
+    hint: "use a session with a profile, on a device that shares the login",
+  })
 }

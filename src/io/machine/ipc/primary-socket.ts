@@ -172,7 +172,7 @@ class PrimaryServer {
   #news: PrimaryFrame[] = []
   #newsTimer: NodeJS.Timeout | undefined
   #pushing = false
-  readonly #unwatch: (() => void) | undefined
+  readonly #unwatch: () => void
   #lookTimer: NodeJS.Timeout | undefined
   /** The status that all IPC clients have. Null if they may have different ones. */
   #sent: ClusterStatus | null = null
@@ -184,7 +184,7 @@ class PrimaryServer {
     this.#onOldIpcClient = old
     this.#secret = secret
     this.#unsubscribe = coordinator.subscribe((event) => this.#onEvent(event))
-    this.#unwatch = coordinator.watchStatus?.(() => {
+    this.#unwatch = coordinator.watchStatus(() => {
       if (this.#connections.size === 0) return
       this.#lookTimer ??= setTimeout(() => this.#look(), NEWS_MS).unref()
     })
@@ -214,7 +214,7 @@ class PrimaryServer {
 
   close(): void {
     this.#unsubscribe()
-    this.#unwatch?.()
+    this.#unwatch()
     clearTimeout(this.#lookTimer)
     this.#sendNews()
     for (const connection of this.#connections) connection.close()
@@ -296,7 +296,7 @@ class PrimaryServer {
       case "resume":
         return this.#coordinator.resume()
       case "settings":
-        if (this.#settings?.offer(frame.settings) === true) this.#coordinator.hurry?.()
+        if (this.#settings?.offer(frame.settings) === true) this.#coordinator.hurry()
         return
       case "stays":
         return this.#successors.ipcClientStays(from)
@@ -339,8 +339,8 @@ class PrimaryServer {
     const coordinator = this.#coordinator
     if (!isNoCommand(type)) return toCallResult(type, await coordinator.run(type, argument))
     if (type === "suspend") await coordinator.suspend()
-    if (type === "catch-up") await coordinator.catchUp?.()
-    if (type === "confirm") await coordinator.confirmState?.()
+    if (type === "catch-up") await coordinator.catchUp()
+    if (type === "confirm") await coordinator.confirmState()
     return EMPTY_CALL_RESULT
   }
 }
