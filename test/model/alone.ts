@@ -38,9 +38,9 @@ function isOwnLock(moment: Moment, index: number): boolean {
 export function mayResend(moment: Moment, index: number): boolean {
   const { rules, state } = moment
   const { token, resends } = moment.journalOf(index)
-  const { dead, removed } = moment.viewOf(index)
+  const { dead, givenUp, removed } = moment.viewOf(index)
   if (rules.resend === "never" || dead || has(removed, index)) return false
-  if (resends === UNKNOWN_RESENDS) return false
+  if (resends === UNKNOWN_RESENDS || givenUp === true) return false
   if (!isOwnLock(moment, index) || token !== moment.newestOf(index)) return false
   if (!moment.isInDoubt(index, token)) return false
   const isOpen = moment.isInWindow(token)
@@ -53,19 +53,15 @@ export function resend(moment: Moment, index: number): void {
   // A member doesn't send again before it has met the others, because its disk may have been
   // restored and the doubt may have ended long ago.
   if (moment.member(index).stale !== null && waitsForOthers(moment.rules)) return
+  const { token } = moment.journalOf(index)
+  moment.addStep(`m${index} has token ${token} sent again`, (to) => orderResend(moment, index, to))
+}
+
+export function orderResend(moment: Moment, index: number, to: State): void {
   const { token, lock } = moment.journalOf(index)
-  moment.addStep(`m${index} has token ${token} sent again`, (to) => {
-    dropRefreshWorker(to, index)
-    const key = moment.keyOf(index, token, Math.max(lock, 0))
-    at(to.members, index).worker = {
-      ...idle(),
-      phase: PHASE.ready,
-      token,
-      key,
-      lock,
-      again: 1,
-    }
-  })
+  dropRefreshWorker(to, index)
+  const key = moment.keyOf(index, token, Math.max(lock, 0))
+  at(to.members, index).worker = { ...idle(), phase: PHASE.ready, token, key, lock, again: 1 }
 }
 
 const waitsForOthers = ({ rollback }: Rules): boolean =>

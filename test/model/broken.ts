@@ -40,6 +40,12 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     { machineCrash: 1 },
     { foundLock: "spent" },
   ),
+  broken(
+    "the resend is handed over, and the user takes over on a downgraded holder",
+    ["S1b", 16],
+    { loss: 1, consent: 1, takeover: 1 },
+    { handOver: "same-level" },
+  ),
   broken("the refresh worker repeats a lost POST", ["S1", 6], { loss: 1 }, { repeats: true }),
   broken(
     "nothing is recorded before the first byte",

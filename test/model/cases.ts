@@ -58,6 +58,7 @@ const WORDS: Readonly<Record<LimitedEvent, string>> = {
   login: "login",
   logout: "logout",
   override: "override",
+  consent: "takeover on the holder",
   remove: "removal",
   image: "rollback",
 }
@@ -104,6 +105,12 @@ export const SAFE_CASES: readonly Case[] = [
   safe("strict, a disk that is put back", { image: 1, loss: 1, partition: 1 }),
   safe("strict, a holder is removed", { remove: 1, loss: 1 }),
   safe("strict, a risky refresh that the user allows", { override: 1, machineCrash: 1 }),
+  safe("strict, a takeover on the holder", { loss: 1, consent: 1, delay: 1 }),
+  safe(
+    "strict, the resend is handed over at a new log level",
+    { loss: 1, consent: 1, takeover: 1 },
+    { handOver: "new-level" },
+  ),
   safe("strict, a login", { login: 1, machineCrash: 1 }),
   safe("strict, a login and a late proposal", { login: 1, delay: 1 }),
   safe("strict, a login and a logout", { login: 1, logout: 1 }),

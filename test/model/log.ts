@@ -26,9 +26,9 @@ export type Entry =
   | { readonly type: "unspent"; readonly lock: number }
   /**
    * The holder has got no response. The refresh lock stays open, and from now on only a response of
-   * the server ends it.
+   * the server ends it. For `givesUp`, see `hand-over.ts`.
    */
-  | { readonly type: "doubt"; readonly lock: number }
+  | { readonly type: "doubt"; readonly lock: number; readonly givesUp?: true }
   /** The server rejected the token. `lock` is 0 if the token was sent without a refresh lock. */
   | { readonly type: "rejected"; readonly lock: number; readonly token: Token }
   /**
@@ -54,6 +54,8 @@ export interface View {
   readonly tookOver: boolean
   /** True if the holder has reported that it got no response. */
   readonly doubt: boolean
+  /** True if the holder has given up its resend. See `hand-over.ts`. */
+  readonly givenUp?: true | undefined
   /** True if the user has to log in again. */
   readonly dead: boolean
   /** True if the server rejected the head, but another member may have used it. */
@@ -95,7 +97,7 @@ export interface Lineages {
 
 export const has = (bits: number, member: number): boolean => ((bits >> member) & 1) === 1
 
-const CLOSED = { lock: 0, holder: -1, tookOver: false, doubt: false } as const
+const CLOSED = { lock: 0, holder: -1, tookOver: false, doubt: false, givenUp: undefined } as const
 const FRESH = { ...CLOSED, dead: false, refused: false, suspects: 0, spenders: 0 } as const
 
 /** Resets what is known about the head, because there is a new one. */
@@ -122,8 +124,9 @@ export function accept(view: View, entry: Entry, lineages: Lineages, rules: Rule
       if (view.doubt) return view
       return view.lock !== 0 && view.lock === entry.lock ? { ...view, ...CLOSED } : view
     case "doubt":
-      if (view.lock === 0 || view.lock !== entry.lock || view.doubt) return view
-      return { ...view, doubt: true }
+      if (view.lock === 0 || view.lock !== entry.lock) return view
+      if (view.givenUp || (view.doubt && !entry.givesUp)) return view
+      return { ...view, doubt: true, givenUp: entry.givesUp }
     case "rejected":
       return acceptRejected(view, entry, rules)
     case "declare-unused":
@@ -166,13 +169,14 @@ function acceptLock(view: View, entry: Extract<Entry, { type: "lock" }>, rules: 
   const { token, holder, replaces, lock } = entry
   if (view.head !== token || view.dead || has(view.removed, holder)) return view
   if (view.lock !== replaces || (rules.refusalCloses && view.refused)) return view
-  if (replaces !== 0 && rules.takeover === "never") return view
+  if (replaces !== 0 && rules.takeover === "never" && rules.handOver === "never") return view
   return {
     ...view,
     lock,
     holder,
     tookOver: replaces !== 0,
     doubt: false,
+    givenUp: undefined,
     spenders: replaces === 0 ? view.spenders : view.spenders | (1 << view.holder),
     lastLock: Math.max(view.lastLock, lock),
     ...(replaces === 0 ? {} : maySent(view)),
@@ -233,7 +237,7 @@ export function words(entry: Entry): string {
     case "unspent":
       return `lock ${entry.lock} unspent`
     case "doubt":
-      return `lock ${entry.lock} in doubt`
+      return `lock ${entry.lock} in doubt${entry.givesUp ? ", its resend given up" : ""}`
     case "declare-unused":
       return `m${entry.member} did not spend token ${entry.token}`
     case "rejected":

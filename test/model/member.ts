@@ -3,6 +3,7 @@
  * attempt, report, send again, or refresh without a refresh lock.
  */
 
+import { handOverSteps } from "./hand-over.ts"
 import { has } from "./log.ts"
 import type { Moment } from "./moment.ts"
 import { useUpBudget } from "./moment.ts"
@@ -26,6 +27,7 @@ export function memberSteps(moment: Moment, index: number): void {
   vouch(moment, index)
   publish(moment, index)
   resend(moment, index)
+  handOverSteps(moment, index)
   refreshAlone(moment, index)
   useToken(moment, index)
 }

@@ -64,6 +64,11 @@ export interface Rules {
    */
   readonly resend: "never" | "gone" | "any"
   /**
+   * Whether a holder in doubt gives up its resend (`hand-over.ts`). With `new-level`, no older
+   * release can open its profile afterwards.
+   */
+  readonly handOver: "never" | "same-level" | "new-level"
+  /**
    * True if the holder may also send again after the window has closed, when there is nothing left
    * to lose.
    */
@@ -175,6 +180,7 @@ export const SAFE: Rules = {
   repeats: false,
   takeover: "never",
   resend: "gone",
+  handOver: "never",
   afterWindow: true,
   settles: true,
   margin: true,
@@ -211,6 +217,7 @@ export const EVENTS = [
   "login",
   "logout",
   "override",
+  "consent",
   "remove",
   "image",
 ] as const

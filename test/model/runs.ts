@@ -90,6 +90,7 @@ function settingOf({ voters, learners, policy, lastResort }: Plan): Setting {
     },
     bounds: {
       ...UNBOUNDED,
+      consent: 0,
       members,
       voters: (1 << voters) - 1,
       generations: Infinity,

@@ -19,7 +19,7 @@ function entryKey(entry: Entry, to: Renaming): string {
     case "unspent":
       return `U${entry.lock}`
     case "doubt":
-      return `D${entry.lock}`
+      return `${entry.givesUp ? "G" : "D"}${entry.lock}`
     case "declare-unused":
       return `V${to[entry.member]},${entry.token}`
     case "rejected":
@@ -42,7 +42,7 @@ function viewKey(view: View, to: Renaming): string {
     (view.tookOver ? 1 : 0) | (view.dead ? 2 : 0) | (view.refused ? 4 : 0) | (view.doubt ? 8 : 0)
   const told = view.api === undefined ? "" : `a${view.api}.${view.sentFor}`
   const holder = view.holder < 0 ? "" : to[view.holder]
-  return `${view.head}.${view.lock}.${holder}.${flags}.${view.epoch}.${view.family}.${bits(view.removed, to)}.${bits(view.spenders, to)}.${bits(view.suspects, to)}.${view.lastLock}${told}`
+  return `${view.head}.${view.lock}.${holder}.${flags}.${view.epoch}.${view.family}.${bits(view.removed, to)}.${bits(view.spenders, to)}.${bits(view.suspects, to)}.${view.lastLock}${told}${view.givenUp ? "g" : ""}`
 }
 
 const journalKey = (journal: Journal): string =>
