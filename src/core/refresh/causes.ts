@@ -8,6 +8,7 @@ import { meaningOfCause, type StatusMeaning } from "../oauth/answers/http-status
 import { serverCodeFromTargetCause } from "../oauth/answers/refused-target.ts"
 import { kindOfCode, type RefusalKind } from "../oauth/servers/refusals.ts"
 import type { CauseCode, RefusalReason } from "../oauth/types.ts"
+import type { InDoubtRefresh } from "./types.ts"
 
 /** The causes that quorate itself names, grouped by the sentence that users get for them. */
 export const OWN_CAUSES = {
@@ -158,4 +159,22 @@ export function parseCause(code: CauseCode): Cause {
   const problem = CERTIFICATES.find(([codes]) => codes.test(code))?.[1]
   if (problem !== undefined) return { type: "certificate", problem }
   return { type: SYSTEM_ERROR.test(code) ? "system-error" : "unknown" }
+}
+
+/** True if the server has demanded an authentication step of the user, such as a second factor. */
+export function needsUser(code: CauseCode): boolean {
+  return kindOfCode(code.replace(/^refused_[a-z]+_/, "")) === "user"
+}
+
+/**
+ * True if the last request of an in-doubt refresh was answered with a server error. Its holder had
+ * no newer pair when it reported that, and no response was still on its way.
+ */
+export function followsServerError({
+  cause,
+  spent,
+}: Pick<InDoubtRefresh, "cause" | "spent">): boolean {
+  const kind = kindOfCode(cause)
+  const isStatus = cause === "http_503" || meaningOfCause(cause) === "server-failed"
+  return !spent && (isStatus || kind === "server" || kind === "unavailable")
 }

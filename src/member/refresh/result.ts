@@ -10,7 +10,11 @@ import {
   serverCodeFromTargetCause,
   targetRejectionCause,
 } from "../../core/oauth/answers/refused-target.ts"
-import { clockOffsetOf, firstHeaderValue } from "../../core/oauth/answers/headers.ts"
+import {
+  BOT_CHALLENGE_CAUSE,
+  clockOffsetOf,
+  firstHeaderValue,
+} from "../../core/oauth/answers/headers.ts"
 import { parseHttpDate } from "../../core/oauth/dates.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { CauseCode, Exchange, Outcome, TokenResponse } from "../../core/oauth/types.ts"
@@ -239,13 +243,14 @@ export class ResultBuilder {
 
   /**
    * The refresh worker sent the refresh token twice under this refresh lock. If that is harmless,
-   * the rejection of the second request counts for both.
+   * the rejection of the second request counts for both. A challenge doesn't, because it isn't
+   * the server's verdict.
    */
   #isHarmlessRefusal(outcome: Outcome): boolean {
     const { provider, lock } = this.#options.stateMachine.planned()
     const isRefusal = outcome.type === "retry-later" && outcome.refusal !== undefined
     const isHarmless = allowsTakeover(provider)
-    return isRefusal && isHarmless && lock?.doubt == null
+    return isRefusal && outcome.cause !== BOT_CHALLENGE_CAUSE && isHarmless && lock?.doubt == null
   }
 
   /** Reports that the refresh token may have been used. With `spent`, it certainly was. */

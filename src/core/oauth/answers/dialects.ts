@@ -90,6 +90,7 @@ const CLEAR_KINDS: readonly RefusalKind[] = [
   "place",
   "early",
   "dead",
+  "user",
   "conflict",
   "throttled",
   "unavailable",

@@ -130,3 +130,17 @@ export function clockOffsetOf({
     uncertaintyMs: spanMs / 2 + HALF_SECOND_MS,
   }
 }
+
+/** The cause of a response for which {@link isBotChallenge} is true. */
+export const BOT_CHALLENGE_CAUSE = "bot_challenge"
+
+/**
+ * True if a firewall has responded with a challenge for browsers, and didn't pass the request on.
+ * See "Detect a Challenge Page response" at developers.cloudflare.com, and "CAPTCHA and Challenge
+ * action behavior" in the AWS WAF Developer Guide. The status may be anything, even 202.
+ */
+export function isBotChallenge(headers: Headers): boolean {
+  const aws = firstHeaderValue(headers, "x-amzn-waf-action")
+  const cloudflare = firstHeaderValue(headers, "cf-mitigated")
+  return cloudflare === "challenge" || aws === "challenge" || aws === "captcha"
+}

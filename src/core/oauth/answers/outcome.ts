@@ -13,7 +13,14 @@ import { isCauseCode } from "../cause.ts"
 import { findError, isErrorBody } from "./dialects.ts"
 import { causeOfStatus, isUndeliveredResponse, meaningOfStatus } from "./http-status.ts"
 import { fieldFinder, isJsonObject, type JsonObject, parseJson } from "../json.ts"
-import { retryAfterMs, retryDelayMs, serverNowMs, firstHeaderValue } from "./headers.ts"
+import {
+  BOT_CHALLENGE_CAUSE,
+  isBotChallenge,
+  retryAfterMs,
+  retryDelayMs,
+  serverNowMs,
+  firstHeaderValue,
+} from "./headers.ts"
 import { salvageFields } from "./salvage.ts"
 import { fitsInLogEntry, readTokens } from "./tokens.ts"
 import { EMPTY_400_ISSUER_PATTERN } from "../servers/refusals.ts"
@@ -43,6 +50,8 @@ export function classify(exchange: Exchange, isCorrect: boolean, address = ""): 
   if (response === null) return classifyFailure(exchange)
   const text = decodeResponseText(response.body)
   const answer = { address, exchange, response, text }
+  if (isBotChallenge(response.headers) && !hasToken(findFields(text, response.complete).fields))
+    return refusedUnused(answer, "place", BOT_CHALLENGE_CAUSE)
   return response.status >= 200 && response.status < 300
     ? classifySuccess(answer, isCorrect)
     : classifyRefusal(answer)
@@ -155,17 +164,7 @@ function classifyRefusal(answer: Answer): Outcome {
   // A rate limit or a maintenance page counts more than any error that the body names.
   if (isNotReached || meaningOfStatus(status) === "busy")
     return later(false, RETRY_DELAY_MS_DEFAULT)
-  // The refresh token is still as good as before. `core/refresh/planner/refusals.ts` decides when
-  // the next attempt is made.
-  const unclear = (refusal: RefusalReason): Outcome & { readonly cause: string } => ({
-    type: "retry-later",
-    delayMs: Math.max(REFUSED_DELAY_MS, askedMs ?? 0),
-    maybeSpent: false,
-    cause,
-    refusal,
-    ...(askedMs !== null && { askedMs }),
-  })
-  if (error === null) return classifyStatus(answer, later, unclear)
+  if (error === null) return classifyStatus(answer, later)
   // Auth0 responds like this to a wrong client secret. Other servers send this code without a 401,
   // when the owner of the account said no.
   if (status === 401 && error.code === "access_denied") {
@@ -176,7 +175,9 @@ function classifyRefusal(answer: Answer): Outcome {
     case "place":
     case "early":
     case "unclear":
-      return outcomeOfRefusal(status, unclear(kind))
+      return outcomeOfRefusal(status, refusedUnused(answer, kind, cause))
+    case "user":
+      return outcomeOfRefusal(status, refusedUnused(answer, "unclear", cause))
     case "dead":
       return outcomeOfRefusal(status, { type: "rejected", cause })
     case "conflict":
@@ -198,6 +199,26 @@ function classifyRefusal(answer: Answer): Outcome {
 }
 
 /**
+ * The refresh token is still as good as before. `core/refresh/planner/refusals.ts` decides when the
+ * next attempt is made.
+ */
+function refusedUnused(
+  { exchange, response }: Answer,
+  refusal: RefusalReason,
+  cause: string,
+): Outcome & { readonly cause: string } {
+  const askedMs = retryAfterMs(response.headers, exchange.finishedAtMs)
+  return {
+    type: "retry-later",
+    delayMs: Math.max(REFUSED_DELAY_MS, askedMs ?? 0),
+    maybeSpent: false,
+    cause,
+    refusal,
+    ...(askedMs !== null && { askedMs }),
+  }
+}
+
+/**
  * With a 5xx, a known code proves nothing: a gateway may repeat it, or the server may have failed
  * after it had used the token. A working login must not be declared dead because a server fails or
  * only redirects.
@@ -213,7 +234,6 @@ function outcomeOfRefusal(status: number, outcome: Outcome & { readonly cause: s
 function classifyStatus(
   answer: Answer,
   later: (maybeSpent: boolean, unsaidMs: number) => Outcome,
-  unclear: (refusal: RefusalReason) => Outcome,
 ): Outcome {
   const { address, response, text } = answer
   const { complete, headers, status } = response
@@ -228,12 +248,12 @@ function classifyStatus(
     }
     if (status === 400 && text === "" && EMPTY_400_ISSUER_PATTERN.test(address))
       return { type: "rejected", cause }
-    if (meaning === "forbidden") return unclear("place")
+    if (meaning === "forbidden") return refusedUnused(answer, "place", cause)
     // Some servers reject requests with a non-standard status. Their JSON shows that it is a
     // rejection. A 407 always comes from the proxy.
     const isOdd = status >= 400 && status < 500 && status !== 407
     const isRefusal = isOdd && isJsonObject(parseJson(text))
-    if (meaning === "refused" || isRefusal) return unclear("unclear")
+    if (meaning === "refused" || isRefusal) return refusedUnused(answer, "unclear", cause)
     if (status === 407) return later(false, PROXY_LOGIN_DELAY_MS)
     if (meaning === "not-there") return later(false, UNREACHABLE_RETRY_MS)
   }

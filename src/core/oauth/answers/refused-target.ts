@@ -17,7 +17,7 @@ export const SINGLE_TOKEN_CAUSE: CauseCode = `${API_REFUSED}_one_token`
  * that the login is no longer valid or that the client is wrong.
  */
 const TARGET_ERRORS =
-  /^(?:access_denied|consent_required|interaction_required|invalid_scope|invalid_request|aadsts(?:50076|50079|50158|65001))$/
+  /^(?:access_denied|consent_required|interaction_required|invalid_scope|invalid_request|mfa_required|aadsts(?:50076|50079|50158|65001))$/
 
 /**
  * Returns the cause that tells the log that a refresh was rejected because of its target. Null if

@@ -17,6 +17,7 @@ export type RefusalKind =
   | "place"
   | "early"
   | "dead"
+  | "user"
   | "conflict"
   | "throttled"
   | "unavailable"
@@ -58,6 +59,8 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
     "accesslimited",
     // A firewall in front of Amazon Cognito: docs.aws.amazon.com GetTokensFromRefreshToken
     "forbiddenexception",
+    // quorate's own word for a CDN's challenge (`answers/headers.ts`)
+    "bot_challenge",
     // Entra ID wants another authentication step, or a device that the company manages. It asks
     // for neither if the request comes from the user's usual device or network. See
     // learn.microsoft.com/entra/identity-platform/reference-error-codes, and Azure/azure-dev
@@ -94,6 +97,17 @@ const REFUSALS: Readonly<Record<RefusalKind, readonly [text: RefusalText, ...cod
     // Entra ID: learn.microsoft.com/entra/identity-platform/reference-error-codes
     `aadsts50057 aadsts50078 aadsts50089 aadsts50132 aadsts50133 aadsts50173 aadsts65001
       aadsts70000 aadsts70008 aadsts70043 aadsts700081 aadsts700082 aadsts700084 aadsts7000012`,
+  ],
+  /**
+   * The server wants another authentication step, which only a login provides. That doesn't prove
+   * the refresh token invalid, because the demand may depend on the network or be withdrawn.
+   */
+  user: [
+    "unclear_refusal",
+    // Auth0: auth0/Auth0.Android issue 562
+    "mfa_required",
+    // WorkOS: workos/workos-node pull 1100
+    "mfa_enrollment sso_required",
   ],
   /** Another request for the same token is being handled, or has already completed. */
   conflict: ["conflict", "conflict concurrent_refresh over_concurrency_limit refresh_conflict"],
