@@ -132,6 +132,7 @@ export class MessageReceiver {
   #receiveVersion(from: MemberId, message: Extract<WireMessage, { type: "newest" }>): void {
     const { failed, loginRunner, trust, versionAnnouncer } = this.#options
     trust.versionAnnounced(message)
+    this.#options.storageWitness?.versionAnnounced(from, message)
     try {
       if (versionAnnouncer.received(from, message)) loginRunner.timeChanged()
     } catch (error) {

@@ -9,7 +9,7 @@ test("an object that claims a newer format is replaced when no device has a newe
   const apart = await Apart.paired()
   const { desk, laptop, storage } = apart
   await apart.visits(desk, laptop)
-  storage.object &&= { ...storage.object, bytes: pack({ version: 2 }) }
+  storage.object &&= { ...storage.object, bytes: pack({ version: 3 }) }
 
   await apart.open(laptop)
   expect(laptop.status().storageWitness).toBe("outdated")

@@ -29,10 +29,13 @@ export class Apart {
   static async paired({
     count = 2,
     isConfigured = true,
-  }: { count?: number; isConfigured?: boolean } = {}): Promise<Apart> {
+    optsIn = false,
+  }: { count?: number; isConfigured?: boolean; optsIn?: boolean } = {}): Promise<Apart> {
     const invited = Array.from({ length: count - 1 }, () => "full" as const)
     const prepare = ({ storage }: World): void => {
-      if (storage !== null) storage.isConfigured = () => isConfigured
+      if (storage === null) return
+      storage.isConfigured = () => isConfigured
+      storage.wantsVote = ({ at }) => optsIn && at >= 2
     }
     return new Apart(await Household.loggedIn({ invited, hasStorageWitness: true, prepare }))
   }

@@ -14,6 +14,7 @@ const SETUPS: Readonly<Record<string, Setup>> = {
   "two and a witness at home": { third: "home witness", standby: "when asked" },
   "two and a public witness": { third: "public witness", standby: "when asked" },
   "two and a storage witness": { third: null, standby: "never", hasStorageWitness: true },
+  "three and a storage witness": { third: "laptop", standby: "never", hasStorageWitness: true },
 }
 
 /** The share that each cell must reach, and the extra logins that two devices may need for it. */

@@ -5,6 +5,7 @@
 
 import { type Random, seededRandom } from "../../../src/core/base/random.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
+import type { World } from "../world/world.ts"
 import type { Device } from "./device.ts"
 import type { Habit, Use } from "./habits.ts"
 import { EVERYWHERE, HOUR_MS, Household } from "./household.ts"
@@ -18,7 +19,7 @@ export interface WeekOptions {
   /** When the user creates a standby login on a device. */
   readonly standby: "never" | "when asked" | "at joining"
   readonly seed: number
-  /** True adds a storage witness, for which each call takes a second. */
+  /** True adds a storage witness, for which each call takes a second. A third laptop opts in. */
   readonly hasStorageWitness?: boolean
 }
 
@@ -44,8 +45,11 @@ export async function runWeek(options: WeekOptions): Promise<WeekResult> {
   const { hasStorageWitness = false, seed, third } = options
   const others =
     third === null ? [] : [third === "laptop" ? ("full" as const) : ("witness" as const)]
+  const prepare = ({ storage }: World): void => {
+    if (storage !== null) storage.wantsVote = ({ at }) => at >= 2
+  }
   return new Week(
-    await Household.loggedIn({ invited: ["full", ...others], seed, hasStorageWitness }),
+    await Household.loggedIn({ invited: ["full", ...others], seed, hasStorageWitness, prepare }),
     options,
   ).run()
 }

@@ -19,7 +19,8 @@ import type { MemberId } from "../../../src/core/refresh/types.ts"
 import { encodeAdmission } from "../../../src/io/wire/admission.ts"
 import type { WitnessImage } from "../../../src/io/wire/witness-object.ts"
 import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
-import { openObject } from "../../../src/member/storage-witness/object.ts"
+import { writeNote } from "../../../src/member/storage-witness/note.ts"
+import { openObject, type WitnessObject } from "../../../src/member/storage-witness/object.ts"
 import { withStorageWitness } from "../../../src/member/storage-witness/storage-witness.ts"
 import { TODAY } from "./member-release.ts"
 import { termOf } from "./persisted.ts"
@@ -30,7 +31,7 @@ import type { ProfileWorld } from "./member.ts"
 export type StorageFault = "request lost" | "response lost" | "late"
 
 export interface StoredObject extends ObjectVersion {
-  readonly image: WitnessImage
+  readonly image: WitnessObject
 }
 
 type Place = "elsewhere" | "object"
@@ -49,6 +50,8 @@ export class SimulatedStorage {
   refusal: (call: "read" | "write") => StorageError | null = () => null
   /** Decides at each start of a member whether it has the URL. */
   isConfigured: (member: SimulatedMember) => boolean = () => true
+  /** Decides at each start of a member whether its user has just opted in to a vote for it. */
+  wantsVote: (member: SimulatedMember) => boolean = () => false
   /** These members have the URL of another storage, with the object `elsewhere`. */
   readonly haveOtherUrl: Set<SimulatedMember> = new Set()
   elsewhere: StoredObject | null = null
@@ -64,6 +67,7 @@ export class SimulatedStorage {
   /** Returns the options with which the member runs the witness. */
   extend(member: SimulatedMember, options: ClusterCoordinatorOptions): ClusterCoordinatorOptions {
     if (!this.isConfigured(member)) return options
+    if (this.wantsVote(member)) writeNote(options.storage, { wantsVote: true })
     const place = this.haveOtherUrl.has(member) ? "elsewhere" : "object"
     const extended = withStorageWitness(
       { ...options, release: TODAY.version },

@@ -34,6 +34,7 @@ export type ProposalId = string
  * configuration is in force as soon as it is in the log (dissertation §4.1).
  */
 export interface Config {
+  /** A node is listed once for each of its votes. */
   readonly voters: readonly NodeId[]
   readonly learners: readonly NodeId[]
 }
@@ -220,7 +221,7 @@ export type Input =
   | { readonly type: "demand" }
   /**
    * Asks for one change of the members. The new configuration may differ from the current one by at
-   * most one voter.
+   * most one vote.
    */
   | { readonly type: "change-config"; readonly id: ProposalId; readonly config: Config }
   /** Hands leadership to `to`, or to the voter with the longest log. */

@@ -1,6 +1,17 @@
-/** Counts the votes of the members in a status, by Raft's own rule. */
+/** The limits of weighted votes, and Raft's rule for a quorum applied to a status. */
 
 import { isQuorum } from "../raft/quorum.ts"
+
+/** How many devices may vote beside a storage witness. Without it, a quorum needs them all. */
+export const STORAGE_DEVICES_MAX = 7
+
+/** The oldest release that reads a configuration in which a member has several votes. */
+export const WEIGHTED_VOTES_RELEASE = "0.10.0"
+
+/** True if the release is known to be older than that. */
+export function lacksWeightedVotes(release: string | undefined, own: string | undefined): boolean {
+  return release !== own && /^0\.\d\./.test(release ?? "")
+}
 
 /** Any `MemberStatus` fits, and documents these fields. */
 export interface VotingMember {

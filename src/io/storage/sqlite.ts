@@ -6,8 +6,17 @@
 
 import { invariant, InvariantError } from "../../core/base/assert.ts"
 import { QuorateError } from "../../core/base/errors.ts"
-import type { Entry, HardState, Index, PersistedState, Snapshot } from "../../core/raft/types.ts"
-import { LEVEL_MAX, OLDEST_RELEASE_BY_LEVEL } from "../../core/refresh/state/levels.ts"
+import { isWeighted } from "../../core/raft/quorum.ts"
+import type {
+  Config,
+  Entry,
+  HardState,
+  Index,
+  PersistedState,
+  Snapshot,
+} from "../../core/raft/types.ts"
+import { OLDEST_RELEASE_BY_LEVEL } from "../../core/refresh/state/levels.ts"
+import { WEIGHTED_VOTES_RELEASE } from "../../core/refresh/votes.ts"
 import type { BlobName, Storage, StoreWrite } from "../../core/ports/storage.ts"
 import { checkPersisted, checkWrite, type LogView } from "./check.ts"
 import {
@@ -42,13 +51,16 @@ function versionFor(level: number): number {
   return level + 1
 }
 
+/** The `user_version` once the log has had weighted votes. A third level needs a higher one. */
+const WEIGHTED_VERSION = 4
+
 /** The letters "quos". This number never changes. */
 const APPLICATION_ID = 0x71756f73
 
 const FORMAT: StoreFormat = {
   noun: "state store",
   applicationId: APPLICATION_ID,
-  versions: { oldest: versionFor(1), newest: versionFor(LEVEL_MAX) },
+  versions: { oldest: versionFor(1), newest: WEIGHTED_VERSION },
   // There is only one primary process, and only the primary process writes. So a second is enough
   // to wait for a process that is reading, or that is recovering the file after a crash.
   timeoutMs: 1000,
@@ -267,18 +279,20 @@ function applyWrite(db: Statements, write: StoreWrite): void {
     db.prepare("DELETE FROM log WHERE position >= ?").run(write.truncateFrom)
   write.append?.forEach((entry) => putEntry(db, entry))
   if (write.hard !== undefined) putHard(db, write.hard)
-  if (write.level !== undefined) requireLevel(db, write.level)
+  if (write.level !== undefined)
+    requireVersion(db, versionFor(write.level), OLDEST_RELEASE_BY_LEVEL[write.level - 1] ?? null)
 }
 
-/**
- * Makes programs that can't read this level reject the file from now on. The level never goes down
- * again.
- */
-function requireLevel(db: Statements, level: number): void {
-  const version = versionFor(level)
+/** Makes programs before `release` reject the file from now on. The version never goes down. */
+function requireVersion(db: Statements, version: number, release: string | null): void {
   if (integerIn(db.prepare("PRAGMA user_version").get() ?? {}, "user_version") >= version) return
   db.prepare(`PRAGMA user_version = ${version}`).run()
-  recordRequiredRelease(db, OLDEST_RELEASE_BY_LEVEL[level - 1] ?? null)
+  recordRequiredRelease(db, release)
+}
+
+/** Older releases would report a store with weighted votes as damaged. */
+function requireVersionFor(db: Statements, config: Config): void {
+  if (isWeighted(config)) requireVersion(db, WEIGHTED_VERSION, WEIGHTED_VOTES_RELEASE)
 }
 
 function viewOf(db: Statements): LogView {
@@ -303,12 +317,14 @@ function putHard(db: Statements, hard: HardState): void {
 }
 
 function putSnapshot(db: Statements, snapshot: Snapshot): void {
+  requireVersionFor(db, snapshot.config)
   db.prepare(
     "INSERT OR REPLACE INTO snapshot (id, position, term, config, data, crc) VALUES (1, ?, ?, ?, ?, ?)",
   ).run(...encodeSnapshot(snapshot))
 }
 
 function putEntry(db: Statements, entry: Entry): void {
+  if (entry.type === "config") requireVersionFor(db, entry.config)
   db.prepare(
     "INSERT INTO log (position, term, type, proposal, config, data, crc) VALUES (?, ?, ?, ?, ?, ?, ?)",
   ).run(...encodeEntry(entry))

@@ -15,6 +15,7 @@ import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import type { ClusterState, LogEntry, MemberId } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { Proposals } from "../raft/proposals.ts"
+import type { Voting } from "../raft/voters.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { nextKeys } from "../state/token-keys.ts"
 import { refreshUnfinishedError, lastVoterError } from "./leave.ts"
@@ -24,6 +25,7 @@ export interface RemovalOptions {
   readonly proposals: Proposals
   readonly self: MemberId
   readonly stateMachine: StateMachine
+  readonly voting: Voting
 }
 
 /**
@@ -41,7 +43,7 @@ const TRIES = 5
  *   `NO_QUORUM`.
  */
 export async function remove(
-  { crypto, proposals, stateMachine }: RemovalOptions,
+  { crypto, proposals, stateMachine, voting }: RemovalOptions,
   id: MemberId,
   holderIsGone: boolean,
 ): Promise<void> {
@@ -53,6 +55,7 @@ export async function remove(
     throwIfForbiddenHere("remove it", stateMachine.devices())
     if (isRemovalRisky(stateMachine.planned(), toRemove.id) && !holderIsGone)
       throw mayRefresh(toRemove.name)
+    if (tries === 0 && voting.requests.mayDrop(toRemove.id)) await voting.requests.drop(toRemove.id)
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
     const verdict = await proposals.submit(entry)
     if (verdict.type === "applied") return

@@ -37,7 +37,7 @@ export class LogLevels {
    */
   canRead(id: MemberId): boolean {
     const { peers, stateMachine } = this.#options
-    return peers.levelOf(id) >= levelOf(stateMachine.state)
+    return peers.canRead(id, stateMachine.state)
   }
 
   /**
@@ -46,8 +46,8 @@ export class LogLevels {
    */
   maySend(to: MemberId, message: RaftMessage): boolean {
     const level = this.#options.peers.levelOf(to)
-    if (level >= LEVEL_MAX) return true
     if (!this.canRead(to)) return false
+    if (level >= LEVEL_MAX) return true
     if (message.type === "forward") return (levelOfProposal(message.id) ?? 0) <= level
     return message.type !== "append" || levelIn(message.entries) <= level
   }

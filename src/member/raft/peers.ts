@@ -6,6 +6,7 @@
 
 import { isDeepStrictEqual } from "node:util"
 import { omitUndefined } from "../../core/base/defined.ts"
+import { isWeighted } from "../../core/raft/quorum.ts"
 import type { Config, Index, Term } from "../../core/raft/types.ts"
 import { type Invitation, invitersOf } from "../../core/refresh/state/inviters.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
@@ -19,6 +20,7 @@ import type {
   Generation,
   MemberId,
 } from "../../core/refresh/types.ts"
+import { lacksWeightedVotes } from "../../core/refresh/votes.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { MemberStatus } from "../../core/ports/coordinator.ts"
 import type { Storage } from "../../core/ports/storage.ts"
@@ -75,6 +77,7 @@ export class Peers {
   readonly #programs: Record<MemberId, PeerRelease>
   /** The members that this one has seen as voters, also in earlier runs. */
   readonly #voted: Set<MemberId>
+  #isWeighted = false
   #hasNews = false
   /**
    * Why this member rejected a peer's connection, by the peer's key. The peer's id isn't proved yet
@@ -142,8 +145,9 @@ export class Peers {
     this.#hasNews = true
   }
 
-  rememberVoters(voters: readonly MemberId[]): void {
-    for (const id of voters) {
+  rememberVoters(config: Config): void {
+    this.#isWeighted = isWeighted(config)
+    for (const id of config.voters) {
       this.#hasNews ||= !this.#voted.has(id)
       this.#voted.add(id)
     }
@@ -161,6 +165,13 @@ export class Peers {
   levelOf(id: MemberId): number {
     // This member's own program runs the storage witness.
     return isStorageWitness(id) ? LEVEL_MAX : Math.max(this.#programs[id]?.level ?? 0, 1)
+  }
+
+  /** False if the member's program is too old for the level of the log, or for its votes. */
+  canRead(id: MemberId, state: ClusterState): boolean {
+    const [theirs, own] = [this.#programs[id]?.release, this.#programs[this.#self]?.release]
+    if (this.#isWeighted && lacksWeightedVotes(theirs, own)) return false
+    return this.levelOf(id) >= levelOf(state)
   }
 
   /** Returns what the member said about its program and its machine. */
@@ -222,7 +233,7 @@ export class Peers {
     return ids.filter(
       (id) =>
         this.#turnedAway.get(publicKeyFromMemberId(id)) === "wrong_version" ||
-        (this.isConnected(id) && this.levelOf(id) < levelOf(state)),
+        (this.isConnected(id) && !this.canRead(id, state)),
     )
   }
 

@@ -268,8 +268,8 @@ function withStorage(
   const url = settings.cluster.witnessStorage ?? null
   return {
     ...(witness?.useWitnessStorage(member, atRest, url, settings.cluster.witnessKeys) ?? member),
-    setUpStorage: async (self, given, keys) =>
-      (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, given, keys),
+    setUpStorage: async (self, request) =>
+      (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, request),
   }
 }
 

@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from "node:util"
 
 import { QuorateError } from "../../core/base/errors.ts"
+import type { CommandArgument } from "../../core/ports/commands.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import {
   type BucketKeys,
@@ -95,29 +96,29 @@ export function useWitnessStorage<T extends MemberOptions>(
  * Checks the storage, and saves its URL and keys. The member uses them once it has been built
  * again.
  *
- * @param keys those of the process that has asked for the setup.
+ * @param given has the keys of the process that has asked for the setup.
  * @returns false if the member already uses them.
  * @throws QuorateError as the command `witness-storage` describes.
  */
 export async function setUpWitnessStorage(
   member: Member,
   atRest: AtRestCipher,
-  given: string,
-  keys?: BucketKeys,
+  given: CommandArgument<"witness-storage">,
 ): Promise<boolean> {
-  const request = { url: completeUrl(given), keys }
+  const request = { url: completeUrl(given.url), keys: given.keys, vote: given.vote }
   return runLatestSetup(member, request, (replaced) => setUp(member, atRest, request, replaced))
 }
 
 async function setUp(
   member: Member,
   atRest: AtRestCipher,
-  { keys, url }: SavedKeys,
+  { keys, url, vote = false }: CommandArgument<"witness-storage">,
   replaced: AbortSignal,
 ): Promise<boolean> {
   const { context } = member
   const device = new WitnessRunnerView(member)
   device.throwUnlessReady()
+  if (vote) device.throwUnlessMayVote()
   const isNewUrl = url !== savedUrl(context, atRest)
   const check = async (candidates: () => readonly BucketKeys[]): Promise<void> => {
     const closing = new AbortController()
@@ -148,7 +149,9 @@ async function setUp(
     })
   replaced.throwIfAborted()
   const isRunning = device.witness !== null && member.status().storageWitness === "ok"
-  if (isRunning && !isNewUrl && areKeysSaved({ url, keys: newKeys }, context, atRest)) return false
+  const isSaved = !isNewUrl && areKeysSaved({ url, keys: newKeys }, context, atRest)
+  if (isRunning && isSaved && (device.votes || !vote)) return false
+  if (vote) writeNote(context.storage, { wantsVote: true })
   writeNote(context.storage, { mayAdd: true, ...(isNewUrl && { isNewUrl }) })
   if (isNewUrl || newKeys !== undefined) saveKeys({ url, keys: newKeys }, context, atRest)
   saveUrl(url, context, atRest)

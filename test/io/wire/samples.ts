@@ -36,6 +36,8 @@ export const MESSAGES: readonly WireMessage[] = [
   { type: "newest", epoch: 1, generation: 2, serverMs: 1_800_000_000_000 },
   { type: "show", result: { type: "result", pair: PAIR, lock: 12, signature: bytes(8, 8) } },
   { type: "stays", upMs: 12_345.678 },
+  { type: "storage-vote", isWanted: true, isUsable: false },
+  { type: "drop-vote", id: "m1.1" },
   { type: "leaving" },
   { type: "survey" },
   { type: "position", term: 3, index: 9, epoch: 1, generation: 2 },

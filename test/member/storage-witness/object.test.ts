@@ -1,7 +1,9 @@
 import { createHash, randomBytes } from "node:crypto"
+import { deflateRawSync } from "node:zlib"
 
 import { expect, test } from "vitest"
 
+import { OBJECT_BYTES_MAX } from "../../../src/core/ports/witness-storage.ts"
 import { genesis } from "../../../src/core/raft/durability.ts"
 import { STORAGE_WITNESS_KEY } from "../../../src/core/refresh/state/member-id.ts"
 import { firstIdOf } from "../../../src/core/refresh/state/members.ts"
@@ -9,7 +11,11 @@ import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { memberKeyOf } from "../../../src/io/crypto/member-key.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { pack } from "../../../src/io/wire/pack.ts"
-import type { WitnessImage } from "../../../src/io/wire/witness-object.ts"
+import {
+  compressImage,
+  expandImage,
+  type WitnessImage,
+} from "../../../src/io/wire/witness-object.ts"
 import { openObject, sealObject } from "../../../src/member/storage-witness/object.ts"
 
 type Device = Parameters<typeof sealObject>[1]
@@ -66,5 +72,25 @@ test("a signed object that doesn't fit the schema is rejected", () => {
 
 test("an object of a newer release isn't taken for a damaged one", () => {
   const outdated: unknown = expect.objectContaining({ problem: "outdated" })
-  expect(() => openObject(pack({ version: 2 }), laptop, isDesk)).toThrow(outdated)
+  expect(() => openObject(pack({ version: 3 }), laptop, isDesk)).toThrow(outdated)
+})
+
+test("only the audit log is compressed, so the size doesn't show whether a guess matches a secret", () => {
+  const secret = randomBytes(48).toString("hex")
+  const sizeWith = (scope: string): number => {
+    const data = pack({ secret, scope, ledger: { lines: ["turn ".repeat(1_000)] } })
+    const value = { ...image, disk: genesis(image.disk.snapshot.config, new Uint8Array(data)) }
+    expect(expandImage(compressImage(value))).toEqual(value)
+    return compressImage(value).length
+  }
+  expect(sizeWith(secret)).toBeLessThan(2_000)
+  expect(sizeWith(secret)).toBe(sizeWith(randomBytes(48).toString("hex")))
+})
+
+test("an image isn't expanded beyond the size of an object", () => {
+  const deflated = deflateRawSync(Buffer.alloc(OBJECT_BYTES_MAX))
+  const bytes = pack({ before: new Uint8Array(1), deflated, after: new Uint8Array() })
+  expect(() => expandImage(bytes)).toThrow(
+    expect.objectContaining({ code: "ERR_BUFFER_TOO_LARGE" }),
+  )
 })

@@ -82,8 +82,9 @@ export const PROTOCOL = 5
  * 8. A revocation may include a standby login.
  * 9. The command `witness-storage`.
  * 10. The calls `catch-up` and `confirm`.
+ * 11. The command `witness-storage` may ask for a vote.
  */
-export const LEVEL = 10
+export const LEVEL = 11
 /**
  * The longest frame that an IPC client may send, in bytes. A login with its tokens is many times
  * shorter.
@@ -267,6 +268,8 @@ function levelNeeded(call: IpcCall): number {
   }
   // An older primary process would report success without revoking it.
   if (call.type === "revoke" && call.standby !== undefined) return 8
+  // An older primary process would save the URL, and never ask for the vote.
+  if (call.type === "witness-storage" && call.vote === true) return 11
   if (call.type === "login") {
     const { after, targets, terms: refreshParameters } = call.login
     // An older primary process would accept a login that is tried again, although its refresh token
@@ -368,7 +371,7 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   harden: { level: 3, argument: preview, answer: null },
   "witness-storage": {
     level: 9,
-    argument: shape({ url: longText, keys: maybe(bucketKeys) }),
+    argument: shape({ url: longText, keys: maybe(bucketKeys), vote: maybe(flag) }),
     answer: null,
   },
   renounce: { level: 0, argument: nothing, answer: null },

@@ -4,7 +4,7 @@
  * then, and can't vote safely without them. So the import fails, and asks for a restart.
  * `scripts/late-parts.ts` gives this module the file names that such a program asks for.
  *
- * Last release that needs this: 0.8.0.
+ * Last release that needs this: 0.9.0.
  */
 
 import { retryableError } from "../../../core/base/errors.ts"

@@ -1,0 +1,137 @@
+/**
+ * Tracks which devices ask for a vote beside the storage witness, and which are to lose theirs.
+ * Every peer is told, because any of them may lead next. The log records only the outcome, as a
+ * configuration in which the storage has several votes.
+ */
+
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Transport, WireMessage } from "../../core/ports/transport.ts"
+import { isWeighted } from "../../core/raft/quorum.ts"
+import { BARRIER } from "../../core/refresh/barrier.ts"
+import { isFullMember } from "../../core/refresh/state/members.ts"
+import type { MemberId } from "../../core/refresh/types.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { Peers } from "./peers.ts"
+import type { Proposals, Proposer } from "./proposals.ts"
+import type { RaftRunner } from "./runner.ts"
+
+export interface VoteRequestsOptions {
+  readonly clock: Clock
+  readonly peers: Peers
+  readonly proposals: Proposals
+  readonly proposer: Proposer
+  readonly runner: RaftRunner
+  readonly self: MemberId
+  readonly stateMachine: StateMachine
+  readonly transport: Transport
+}
+
+type StorageVote = Extract<WireMessage, { readonly type: "storage-vote" }>
+export type VoteRequest = StorageVote | Extract<WireMessage, { readonly type: "drop-vote" }>
+
+/** How long a removal waits for the vote to go, in ms: an election and a few writes. */
+const DROP_MS = 15_000
+/** After this time (ms) the removal has failed, and the device may get its vote back. */
+const DROPPED_MS = 60_000
+
+export class VoteRequests {
+  readonly #options: VoteRequestsOptions
+  readonly #announced = new Map<MemberId, StorageVote>()
+  readonly #droppedUntilMs = new Map<MemberId, number>()
+
+  constructor(options: VoteRequestsOptions) {
+    this.#options = options
+  }
+
+  /** A device gets a vote only while it can use the storage, but keeps it during an outage. */
+  wantsVote(id: MemberId): boolean {
+    return this.#votes(id) ? this.#announced.get(id)?.isWanted === true : this.usesStorage(id)
+  }
+
+  /** True if the device has opted in, and can run the storage witness for itself. */
+  usesStorage(id: MemberId): boolean {
+    const { peers, self } = this.#options
+    const { isUsable = false, isWanted = false } = this.#announced.get(id) ?? {}
+    return isWanted && isUsable && (id === self || peers.isConnected(id))
+  }
+
+  isDropped(id: MemberId): boolean {
+    return this.#options.clock.nowMs() < (this.#droppedUntilMs.get(id) ?? -Infinity)
+  }
+
+  /** Called by this device's storage witness after each of its steps. */
+  announce(isWanted: boolean, canUse: boolean): void {
+    const isUsable = isWanted && canUse
+    const before = this.#announced.get(this.#options.self) ?? { isWanted: false, isUsable: false }
+    if (before.isWanted !== isWanted || before.isUsable !== isUsable)
+      this.#tellAll({ type: "storage-vote", isWanted, isUsable })
+  }
+
+  /**
+   * Has a device's vote taken before its removal. It stops once it is removed, and the others would
+   * then have no quorum without the storage. Never rejects: if this takes too long, the removal
+   * matters more, and the next leader takes the vote.
+   */
+  async drop(id: MemberId): Promise<void> {
+    const { proposals, runner } = this.#options
+    this.#tellAll({ type: "drop-vote", id })
+    const isDone = (): boolean => {
+      const { commit, config, lastIndex } = runner.status
+      return !this.#votes(id) && config.voters.length % 2 === 1 && commit === lastIndex
+    }
+    await proposals.until(isDone, DROP_MS).catch(() => {})
+  }
+
+  /** The peer may run another program than before. */
+  connected(id: MemberId): void {
+    this.#announced.delete(id)
+    const own = this.#announced.get(this.#options.self)
+    if (own !== undefined) this.#send(id, own)
+  }
+
+  received(from: MemberId, request: VoteRequest): void {
+    const { clock, stateMachine } = this.#options
+    // The sender's admission may not be applied yet. Only full members get these votes anyway.
+    if (request.type === "storage-vote") this.#announced.set(from, request)
+    if (!isFullMember(stateMachine.state, from)) return
+    if (request.type === "storage-vote") {
+      if (this.usesStorage(from) && !this.#votes(from)) this.#testStorage()
+    } else if (this.mayDrop(request.id)) {
+      this.#droppedUntilMs.set(request.id, clock.nowMs() + DROPPED_MS)
+      this.#testStorage()
+    }
+  }
+
+  /**
+   * Halfway through a change there is no quorum without the storage, and an idle leader wouldn't
+   * know that the object is lost. With this entry, the change waits for a successful write.
+   */
+  #testStorage(): void {
+    const { proposer, runner } = this.#options
+    if (runner.status.role === "leader") proposer.propose(proposer.name(), BARRIER)
+  }
+
+  /** True for a device that votes beside a storage witness with several votes. */
+  mayDrop(id: MemberId): boolean {
+    const { runner, stateMachine } = this.#options
+    return (
+      isWeighted(runner.status.config) && this.#votes(id) && isFullMember(stateMachine.state, id)
+    )
+  }
+
+  #votes(id: MemberId): boolean {
+    return this.#options.runner.status.config.voters.includes(id)
+  }
+
+  #tellAll(request: VoteRequest): void {
+    const { peers, runner, self } = this.#options
+    for (const id of peers.connected()) this.#send(id, request)
+    this.received(self, request)
+    runner.input({ type: "wake" })
+  }
+
+  #send(to: MemberId, request: VoteRequest): void {
+    const { peers, transport } = this.#options
+    if (peers.isUpdated(to)) transport.send(to, request)
+  }
+}

@@ -1,0 +1,210 @@
+// Three or more devices that vote beside a storage witness.
+
+import { expect, test } from "vitest"
+
+import type { Device } from "../../cluster/simulate/availability/device.ts"
+import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { persistedOf, votersOf } from "../../cluster/simulate/story/log-reader.ts"
+import { decodeEnvelope, encodePart } from "../../src/io/wire/witness-object.ts"
+import { readNote } from "../../src/member/storage-witness/note.ts"
+import { Apart } from "./storage-household.ts"
+
+const optedIn = (count: number): Promise<Apart> => Apart.paired({ count, optsIn: true })
+const votes = ({ member }: Device): readonly string[] => votersOf(persistedOf(member))
+const hasConsent = ({ member }: Device): boolean | undefined =>
+  readNote({ readBlob: (name) => member.disk.durable().blobs.get(name) ?? null }).wantsVote
+
+/** Starts each device alone. Returns those that got no token, and any harm to the login. */
+async function failuresAlone(
+  apart: Apart,
+  devices: readonly Device[] = apart.home.devices,
+): Promise<readonly string[]> {
+  apart.part()
+  const answers = await apart.visits(...devices)
+  const failed = devices.filter((_, at) => !answers[at])
+  return [...failed.map(({ member }) => `no token on m${member.at}`), ...apart.harm]
+}
+
+async function invite(apart: Apart, inviter: Device): Promise<Device> {
+  await apart.open(inviter)
+  const added = await apart.home.invite(inviter, "full")
+  await apart.home.runFor(30_000)
+  return added
+}
+
+async function together(apart: Apart, devices: readonly Device[]): Promise<void> {
+  for (const device of devices) {
+    device.place = "home"
+    await apart.open(device)
+  }
+}
+
+test("seven devices each get tokens alone, and an eighth gets no vote", async () => {
+  const apart = await optedIn(7)
+  const eighth = await invite(apart, apart.desk)
+  expect(eighth.status()).toMatchObject({ role: "learner", storageWitness: "ok" })
+  expect(await failuresAlone(apart, apart.home.devices.slice(0, 7))).toEqual([])
+})
+
+test("a URL is no consent: the votes, the object and the profile stay as they were", async () => {
+  const apart = await Apart.paired({ count: 3 })
+  await apart.meet()
+  expect(votes(apart.desk)).toHaveLength(3)
+  const { body: _, keys: __, ...rest } = decodeEnvelope(apart.storage.object!.bytes)!
+  expect(rest).toEqual({ version: 1 })
+  expect(apart.home.devices.map(hasConsent)).toEqual([undefined, undefined, undefined])
+})
+
+test("the object has version 2, is compressed, and endorses only full members", async () => {
+  const apart = await optedIn(3)
+  const full = [...apart.home.devices]
+  await apart.open(apart.desk)
+  await apart.home.invite(apart.desk, "owner-only")
+  expect(await failuresAlone(apart, [...full, ...full, ...full])).toEqual([])
+  const { bytes, image } = apart.storage.object!
+  const { endorsements = [], ...plain } = image
+  const { body, version } = decodeEnvelope(bytes)!
+  expect(version).toBe(2)
+  expect(body.length).toBeLessThan(0.8 * encodePart(plain).length)
+  expect(new Set(endorsements.flatMap(({ members }) => members))).toEqual(
+    new Set(full.map(({ member }) => member.id)),
+  )
+})
+
+test("a device that has missed two admissions accepts what the newest device writes", async () => {
+  const apart = await optedIn(2)
+  const third = await invite(apart, apart.desk)
+  apart.part()
+  const fourth = await invite(apart, third)
+  expect(await failuresAlone(apart, [fourth, apart.laptop, third, apart.desk])).toEqual([])
+})
+
+test("a laptop is replaced while the desk is off, which leads back to three votes", async () => {
+  const apart = await optedIn(2)
+  const next = await invite(apart, apart.laptop)
+  await apart.run(apart.laptop, "leave", {})
+  expect(await failuresAlone(apart, [next, next, apart.desk])).toEqual([])
+  expect(votes(apart.desk)).toHaveLength(3)
+  expect(decodeEnvelope(apart.storage.object!.bytes)?.version).toBe(1)
+  expect(hasConsent(next)).toBe(false)
+})
+
+test.for([0, 1, 2])(
+  "device %i of three loses its vote before it leaves, so a lost object is repaired",
+  async (at) => {
+    const apart = await optedIn(3)
+    await apart.meet()
+    const leaver = apart.home.devices[at]!
+    const others = apart.home.devices.filter((one) => one !== leaver)
+    void leaver.application.shared.run("leave", {}).catch(() => {})
+    const isOut = (): boolean => others.some((one) => one.status().members.length === 3)
+    await apart.home.runUntil(isOut, apart.home.nowMs + 60_000)
+    expect(isOut()).toBe(true)
+    apart.off(leaver)
+    apart.storage.object = null
+    await apart.home.runFor(120_000)
+    expect(await failuresAlone(apart, others)).toEqual([])
+  },
+)
+
+test("a lone device takes the vote of an absent one, and then removes it", async () => {
+  const apart = await optedIn(4)
+  const { desk, home, laptop } = apart
+  await apart.open(desk)
+  await apart.run(desk, "remove", { member: laptop.member.id, holderIsGone: false })
+  expect(votes(desk)).toHaveLength(5)
+  await home.runFor(30_000)
+  expect(await failuresAlone(apart, home.devices.toSpliced(1, 1))).toEqual([])
+  expect(await apart.visits(laptop)).toEqual([false])
+})
+
+test.for(["unreachable", "deleted"])(
+  "connected devices remove one of them while the object is %s",
+  async (fault) => {
+    const apart = await optedIn(3)
+    const { desk, home, laptop, storage } = apart
+    await apart.meet()
+    if (fault === "deleted") storage.object = null
+    else storage.fault = () => "request lost"
+    await apart.run(desk, "remove", { member: laptop.member.id, holderIsGone: false })
+    apart.off(laptop)
+    await home.runFor(2 * HOUR_MS)
+    expect(await apart.getsToken(desk)).toBe(true)
+  },
+)
+
+test("four devices leave one after another, each alone", async () => {
+  const apart = await optedIn(4)
+  for (const [at, device] of apart.home.devices.slice(0, 3).entries()) {
+    await apart.open(device)
+    await apart.run(device, "leave", {})
+    expect(await failuresAlone(apart, apart.home.devices.slice(at + 1))).toEqual([])
+  }
+})
+
+test("without the storage a quorum needs all devices, which replace a lost object", async () => {
+  const apart = await optedIn(4)
+  apart.storage.object = null
+  await apart.home.runFor(2 * HOUR_MS)
+  await together(apart, apart.home.devices.slice(0, 3))
+  expect(await apart.getsToken(apart.desk)).toBe(false)
+  await apart.meet()
+  expect(await failuresAlone(apart)).toEqual([])
+})
+
+test("a request for a vote doesn't cost the quorum if the object was lost unnoticed", async () => {
+  const apart = await Apart.paired({ count: 3 })
+  await apart.meet()
+  const third = apart.home.devices.find((one) => one.status().role === "learner")!
+  apart.off(third)
+  apart.storage.object = null
+  apart.storage.wantsVote = (member) => member === third.member
+  await apart.meet()
+  expect(await failuresAlone(apart)).toEqual([])
+})
+
+test("two connected devices of three both follow the storage, and share each new token", async () => {
+  const apart = await optedIn(3)
+  const { desk, home, laptop } = apart
+  await together(apart, [desk, laptop])
+  await home.logIn(desk)
+  await home.runFor(10_000)
+  expect(laptop.status()).toMatchObject({ epoch: 2, leader: apart.witnessOf(laptop) })
+})
+
+test("a restored device gets its vote back when it meets one other device", async () => {
+  const apart = await optedIn(3)
+  const { desk, home, laptop } = apart
+  const image = laptop.member.disk.image()
+  await apart.visits(laptop)
+  laptop.member.restore(image)
+  expect(await apart.visits(laptop)).toEqual([false])
+  await together(apart, [desk, laptop])
+  for (let minute = 0; minute < 2; minute += 1) {
+    await home.runFor(60_000)
+    home.connect()
+  }
+  expect(await failuresAlone(apart)).toEqual([])
+})
+
+test("removing the storage leads back to a majority of the devices, and ends the consent", async () => {
+  const apart = await optedIn(3)
+  const { desk, home, laptop } = apart
+  await apart.meet()
+  await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+  await home.runFor(60_000)
+  expect(home.devices.map(hasConsent)).toEqual([false, false, false])
+  apart.off(desk)
+  expect(await apart.visits(laptop)).toEqual([true])
+})
+
+test.for([0, 1_000, 2_000, 3_000, 4_000])(
+  "all lose power %i ms after a third has joined",
+  async (ms) => {
+    const apart = await optedIn(2)
+    await apart.open(apart.desk)
+    await apart.home.invite(apart.desk, "full")
+    await apart.home.runFor(ms)
+    expect(await failuresAlone(apart, [apart.laptop, apart.desk])).toEqual([])
+  },
+)
