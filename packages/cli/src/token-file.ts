@@ -1,6 +1,6 @@
 /**
  * Keeps a file with the current access token, for programs that can only read a file. Decides what
- * is written and when. Readers see the old file or the new one, never half of it, unless the file
+ * is written. Readers see the old file or the new one, never half of it, unless the file
  * is written in place.
  */
 
@@ -18,14 +18,13 @@ import {
   writeFileSync,
 } from "node:fs"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
 
 import { authorizationHeaderValue } from "#http/authorization"
 import { tryOrNull, errorCodeOrNull } from "#base/errors"
-import { retryPauseMs } from "#base/random"
-import { TIMER_MS_MAX } from "#base/wait"
 import { replaceFile } from "#files/name-draft"
+import { systemClock } from "#internal/io/machine/clock"
 import { resolveUserPath } from "#internal/io/machine/profile"
+import { followToken } from "#plugin/follow-token"
 import { unixSeconds } from "#plugin/json"
 import type { Session, Token } from "#api/types"
 import type { Context } from "./context.ts"
@@ -42,17 +41,8 @@ interface TokenFile {
   readonly isInPlace: boolean
 }
 
-/**
- * The backoff after a token could not be fetched or written, in ms. A new token ends the
- * wait at once.
- */
-const WRITE_RETRY_MS = [10_000, 60_000] as const
-/** Replace a token this long before it expires, in ms, if the member has not renewed it earlier. */
-const BEFORE_END_MS = 10_000
 /** The folder in a profile that names the files which were written. */
 export const TOKEN_FILE_NOTES_FOLDER = "written-tokens"
-
-const ENDED: ReadonlySet<unknown> = new Set(["LOGIN_REQUIRED", "NOT_A_MEMBER"])
 
 /** @param format - `plain`, `header`, or a template. @throws QuorateError kind `usage`. */
 export function parseTokenFileOption(file: string, format = "plain", isInPlace = false): TokenFile {
@@ -107,7 +97,6 @@ export async function keepTokenFile(
 ): Promise<void> {
   const { isInPlace, path, text } = file
   let written: string | null = null
-  let failures = 0
   const remove = (): void => {
     written = null
     try {
@@ -116,47 +105,15 @@ export async function keepTokenFile(
       if (errorCodeOrNull(error) !== "ENOENT") report(error)
     }
   }
-  while (!signal.aborted) {
-    // Listens from now on, so that no token is missed while the last one is written.
-    const news = new AbortController()
-    let hasEnded = false
-    const unsubscribe = session.subscribe((event) => {
-      if (event.type !== "token") return
-      hasEnded = event.token === null
-      news.abort()
-    })
-    let waitMs: number
-    try {
-      // This call counts as use of the login, so the member renews the token before it expires.
-      const token = await session.getToken({ signal, minTtlMs: BEFORE_END_MS })
-      const next = `${text(token)}\n`
-      if (next !== written) {
-        noteFile(profile, path, next)
-        write(file, next)
-      }
-      written = next
-      failures = 0
-      report(null)
-      waitMs = nextCheckMs(token.expiresAt - Date.now())
-    } catch (error) {
-      waitMs = retryPauseMs(Math.random, failures, ...WRITE_RETRY_MS)
-      failures += 1
-      if (!signal.aborted) report(error)
-      // The login may have ended, or the device may have been removed, while no process was keeping
-      // the file current.
-      if (ENDED.has(errorCodeOrNull(error))) remove()
-    }
-    const until = AbortSignal.any([signal, news.signal])
-    await sleep(Math.min(waitMs, TIMER_MS_MAX), undefined, { signal: until }).catch(() => {})
-    unsubscribe()
-    if (hasEnded) remove()
+  const update = (token: Token): void => {
+    const next = `${text(token)}\n`
+    if (next === written) return
+    noteFile(profile, path, next)
+    write(file, next)
+    written = next
   }
-}
-
-/** Returns how long to wait before the next `getToken`, for a token that expires in `leftMs`. */
-export function nextCheckMs(leftMs: number): number {
-  // A token with a very short lifetime is replaced only when it expires.
-  return (leftMs > BEFORE_END_MS ? leftMs - BEFORE_END_MS : Math.abs(leftMs)) + 10
+  const system = { clock: systemClock, random: Math.random }
+  await followToken({ ...system, session, signal, write: update, remove, report })
 }
 
 interface WrittenFile {

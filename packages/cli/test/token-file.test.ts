@@ -11,8 +11,9 @@ import { join } from "node:path"
 
 import { describe, expect, test } from "vitest"
 
-import { keepTokenFile, nextCheckMs, parseTokenFileOption } from "../src/token-file.ts"
+import { keepTokenFile, parseTokenFileOption } from "../src/token-file.ts"
 import { type ErrorCode, QuorateError } from "../../../src/core/base/errors.ts"
+import { nextCheckMs } from "../../../src/session/tokens/follow-token.ts"
 import type { Session } from "../../../src/session/types.ts"
 import { directory } from "../../../test/session/profiles.ts"
 import { isPosix } from "../../../test/helpers/portable.ts"

@@ -6,7 +6,7 @@
 
 import { isQuorateError } from "#base/errors"
 import { expiryDateMs } from "#base/expiry"
-import { withTimeoutOrNull } from "#base/wait"
+import { countingSleep, withTimeoutOrNull } from "#base/wait"
 import { keyOfTarget, type TokenTarget } from "#oauth/targets"
 import type { Clock } from "#internal/core/ports/clock"
 import { raceWithAbort } from "#internal/session/keep-alive"
@@ -100,7 +100,11 @@ export class GatewayTokenCache {
       })
     })
     try {
-      return await withTimeoutOrNull(this.#clock, waitMs, raceWithAbort(news, signal))
+      return await withTimeoutOrNull(
+        countingSleep(this.#clock),
+        waitMs,
+        raceWithAbort(news, signal),
+      )
     } catch {
       return null
     } finally {

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest"
 
+import { etagOf } from "#remote"
 import { GatewayTokenCache } from "../src/tokens.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { loggedIn, server } from "../../../test/session/profiles.ts"
@@ -15,5 +16,25 @@ test("the tokens of the gateway's clients don't expire early if the wall clock i
 
   expect(tokens.current).toMatchObject({ generation: 1 })
   expect(tokens.json(token)["expires_in"]).toBeGreaterThan(290)
+  tokens.close()
+})
+
+test("the wait of a long poll counts a sleep of the machine", async () => {
+  const { session } = await loggedIn(await server({ accessTokenTtlSeconds: 300 }))
+  let sleptMs = 0
+  const timers: { readonly atMs: number; readonly fire: () => void }[] = []
+  const tokens = await GatewayTokenCache.of(session, {
+    ...systemClock,
+    nowMs: () => 0,
+    uptimeMs: () => sleptMs,
+    timer: (atMs, fire) => (timers.push({ atMs, fire }), () => {}),
+  })
+  const next = tokens.next(etagOf(await session.getToken()), 60_000, new AbortController().signal)
+
+  sleptMs = 3_600_000
+
+  expect(timers.map(({ atMs }) => atMs)).toEqual([5_000])
+  timers[0]?.fire()
+  expect(await next).toBeNull()
   tokens.close()
 })

@@ -11,6 +11,40 @@ interface Timer {
   timer(atMs: number, fire: () => void): () => void
 }
 
+/**
+ * Timers that must notice a sleep fire in steps of this, in ms. A single timer for the next hour
+ * would fire an hour after a sleep, when the token has long expired. The steps cost twelve wake-ups
+ * a minute while there are timers, and none without.
+ */
+const SLEEP_STEP_MS = 5_000
+
+/** All such timers share the same moments, so that the process wakes once for all of them. */
+export function nextSleepCheckMs(nowMs: number): number {
+  return (Math.floor(nowMs / SLEEP_STEP_MS) + 1) * SLEEP_STEP_MS
+}
+
+/**
+ * Returns timers for which a sleep of the machine counts, as it does for the lifetime of a token.
+ * Node's own timers stand still during a sleep on Linux.
+ */
+export function countingSleep(clock: Timer & { uptimeMs(): number }): Timer {
+  return {
+    nowMs: () => clock.uptimeMs(),
+    timer(atMs, fire) {
+      const step = (): (() => void) => {
+        const nowMs = clock.nowMs()
+        const endMs = nowMs + Math.max(atMs - clock.uptimeMs(), 1)
+        return clock.timer(Math.min(endMs, nextSleepCheckMs(nowMs + 1)), () => {
+          if (clock.uptimeMs() >= atMs) fire()
+          else cancel = step()
+        })
+      }
+      let cancel = step()
+      return () => cancel()
+    },
+  }
+}
+
 export function pause(clock: Timer, ms: number): Promise<void> {
   return new Promise((resolve) => void clock.timer(clock.nowMs() + ms, resolve))
 }

@@ -4,6 +4,7 @@
  * that it slept.
  */
 
+import { nextSleepCheckMs } from "../../core/base/wait.ts"
 import type { RaftStatus } from "../../core/raft/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 
@@ -17,14 +18,6 @@ const SLEPT_MS = 1_000
  * in ms, shows that the machine slept or that the process was stopped.
  */
 const LATE_MS = 5_000
-/**
- * Timers fire in steps of this, in ms. A single timer for the next hour would fire an hour after a
- * sleep, when the token has long expired. The steps cost twelve wake-ups a minute while there are
- * timers, and none without. All timers share the same moments, so that the process wakes once for
- * all of them.
- */
-const STEP_MS = 5_000
-const stepAt = (nowMs: number): number => (Math.floor(nowMs / STEP_MS) + 1) * STEP_MS
 /**
  * Timers that wait for hours or days check after a tenth of the remaining time, and at least a
  * minute.
@@ -67,7 +60,7 @@ export class SleepDetector {
       wallMs: () => clock.wallMs(),
       uptimeMs: () => clock.uptimeMs(),
       bootId: () => clock.bootId(),
-      timer: (atMs, fire) => this.#timer(clock, atMs, fire, stepAt),
+      timer: (atMs, fire) => this.#timer(clock, atMs, fire, nextSleepCheckMs),
     }
     this.patientClock = {
       ...this.clock,
