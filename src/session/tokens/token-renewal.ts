@@ -32,6 +32,11 @@ export class TokenRenewal {
   #replaced: CurrentToken | null = null
   /** True while new tokens may be ones that other members had before the call. */
   #isCatchingUp: boolean
+  /**
+   * True until the first new token, if the member may lag without knowing it. An idle member hears
+   * nothing, for example of a refresh through the storage witness.
+   */
+  #mayLagUnnoticed: boolean
   /** True if the newest token isn't the result of a refresh for this call. */
   #predatesCall = false
 
@@ -44,6 +49,11 @@ export class TokenRenewal {
     this.#startedAtUptimeMs = parts.clock.uptimeMs()
     this.#deadlineMs = parts.clock.nowMs() + call.timeoutMs
     this.#isCatchingUp = mayHaveStaleToken(status) && status.holder === null
+    const { holder, members } = status
+    const seesRefresh = members.some(
+      ({ connected, id, self }) => id === holder && (connected || self),
+    )
+    this.#mayLagUnnoticed = members.length > 1 && !seesRefresh
   }
 
   async run(): Promise<Renewed> {
@@ -99,9 +109,10 @@ export class TokenRenewal {
     const isOlderThanCall = wasIssuedBefore(token, this.#startedAtUptimeMs)
     // A process that was up to date may share a refresh that was already in progress.
     this.#predatesCall = this.#force
-      ? this.#isCatchingUp && isOlderThanCall === true
+      ? (this.#isCatchingUp || this.#mayLagUnnoticed) && isOlderThanCall === true
       : (isOlderThanCall ?? this.#isCatchingUp)
     this.#isCatchingUp &&= isOlderThanCall === true
+    this.#mayLagUnnoticed = false
   }
 
   #inTime(): TokenCall {
