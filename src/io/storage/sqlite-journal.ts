@@ -91,7 +91,7 @@ function journalIn(file: StoreFile, nowMs: () => number): Journal {
   return {
     read: (key) => read(key, recordIn),
     intend: (parent, proposal) =>
-      file.note((db) => {
+      file.transaction((db) => {
         db.prepare(INTEND).run(parent, proposal, nowMs())
       }),
     intends: (parent, proposal) => count(INTENTS, parent, proposal) > 0,
