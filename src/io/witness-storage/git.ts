@@ -41,7 +41,7 @@ export function gitStorage(
   const ref = `refs/quorate/${name}`
   const remote = new GitRemote(url)
   const ssh = new SshConnection()
-  closing?.addEventListener("abort", () => ssh.abandon())
+  closing?.addEventListener("abort", () => ssh.close())
   // With a path, git's child updates the ref. A signal can make it leave the ref's lock behind,
   // which blocks every later write. It exits by itself once its parent has gone.
   const sparesChildren = isLocalPath(url)

@@ -5,6 +5,7 @@
  * is open and a new connection is denied, for example because that needs a second factor.
  */
 
+import { spawnSync } from "node:child_process"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -18,6 +19,8 @@ import { SCRATCH_PREFIX } from "./scratch-repository.ts"
 
 /** How long the connection stays open after a call, in seconds. */
 const PERSIST_S = 5
+/** How long ssh may take to end the connection, in ms. That needs no network. */
+const EXIT_MS = 1_000
 /** The first word of a command that starts OpenSSH. git recognizes it by that name too. */
 const OPENSSH =
   /^\s*(?:(?:[^\s'"=]*[/\\])?ssh(?:\.exe)?|'(?:[^']*[/\\])?ssh(?:\.exe)?'|"(?:[^"]*[/\\])?ssh(?:\.exe)?")(?=\s|$)/
@@ -32,6 +35,8 @@ const SHORT_PATH = /^[\w./-]{1,18}$/
 export class SshConnection {
   /** The private folder of the connection's socket. */
   #folder: string | null = null
+  /** The ssh that has opened it, as a word for the shell, and its environment. */
+  #opener: { readonly program: string; readonly env: NodeJS.ProcessEnv } | null = null
   /** By the wall clock, because the monotonic one stops while the machine sleeps. */
   #usedAtMs = -Infinity
   /** True while the user's shared connection works where a new connection was denied. */
@@ -77,16 +82,28 @@ export class SshConnection {
     call: (env: NodeJS.ProcessEnv) => Promise<T>,
   ): Promise<T> {
     if (Math.abs(Date.now() - this.#usedAtMs) >= 1_000 * PERSIST_S) this.abandon()
+    this.#opener = { program: OPENSSH.exec(command)?.[0] ?? "ssh", env }
     try {
       const shared = withOptions(command, this.#options())
       const result = await call({ ...env, GIT_SSH_COMMAND: shared })
       this.#usedAtMs = Date.now()
-      if (!this.#hasSocket) this.abandon()
+      if (this.#sockets.length === 0) this.abandon()
       return result
     } catch (error) {
       this.abandon()
       throw error
     }
+  }
+
+  /** Ends the connection now, because a shutdown would wait for an idle ssh. */
+  close(): void {
+    const { env, program } = this.#opener ?? {}
+    for (const socket of this.#sockets) {
+      // ssh requires a host, but doesn't use it.
+      const command = `exec ${program} -F /dev/null -S ${shellWord(socket)} -O exit unused`
+      spawnSync(command, { env, shell: true, stdio: "ignore", timeout: EXIT_MS })
+    }
+    this.abandon()
   }
 
   /** The next call opens a new connection. The old one closes by itself. */
@@ -96,10 +113,11 @@ export class SshConnection {
     if (folder !== null) tryOrNull(() => rmSync(folder, { force: true, recursive: true }))
   }
 
-  /** False if git didn't use SSH. */
-  get #hasSocket(): boolean {
+  /** Empty if git didn't use SSH. */
+  get #sockets(): readonly string[] {
     const folder = this.#folder
-    return folder !== null && tryOrNull(() => readdirSync(folder).length > 0) === true
+    if (folder === null) return []
+    return tryOrNull(() => readdirSync(folder).map((name) => join(folder, name))) ?? []
   }
 
   #options(): string {
