@@ -36,18 +36,6 @@ function keyFilesIn(profile: string): readonly (readonly [string, string])[] {
   return names.map((name) => [name, readFileSync(join(profile, name), "utf8")])
 }
 
-test("no committer can open a KeyHolder's profile, so close() waits until the refresh is committed", async () => {
-  const [key, as] = [vault(), await server({ delayAfterCommitMs: 300 })]
-  const { profile, session } = await loggedIn(as, { key })
-  void session.getToken({ mode: "force" }).catch(() => {})
-  await expect.poll(() => as.counters().posts).toBe(1)
-
-  await session.close()
-
-  expect(as.counters()).toMatchObject({ refreshes: 1, inFlight: 0 })
-  expect(readdirSync(profile)).not.toContain("refreshing")
-})
-
 test("an application's KeyHolder stores the key of a profile, and returns it when the profile is opened again", async () => {
   const key = vault()
   const { profile, session } = await loggedIn(await server(), { key })

@@ -5,7 +5,6 @@ import { expect, test } from "vitest"
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import { mayCommit } from "../../src/session/process/commit-kept.ts"
 import { loginNotCommitted, timedOut } from "../../src/session/tokens/token-errors.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
 
@@ -57,16 +56,4 @@ test("a timeout and a failed login quote the storage, and suggest no standby log
     expect(hint).toContain("the storage denies access (key expired)")
     expect(hint).not.toContain("standby")
   }
-})
-
-test("the committer soon leaves the primary role to a program that has the credentials", () => {
-  const members = WITHOUT_STORAGE.members.map((one) => ({
-    ...one,
-    connected: one.name !== "storage",
-  }))
-  expect(mayCommit(WITHOUT_STORAGE, 1_000)).toBe(true)
-  expect(mayCommit(WITHOUT_STORAGE, 5_000)).toBe(false)
-  expect(mayCommit({ ...WITHOUT_STORAGE, members }, 5_000)).toBe(true)
-  for (const storageWitness of [undefined, "ok", "pending"])
-    expect(mayCommit({ ...WITHOUT_STORAGE, storageWitness }, 5_000)).toBe(true)
 })

@@ -44,6 +44,8 @@ export interface AtRestCipher {
   seal(plain: Uint8Array, context: string): Uint8Array
   /** @throws QuorateError `KEY_UNUSABLE` if the key doesn't fit or the bytes were changed. */
   open(sealed: Uint8Array, context: string): Uint8Array
+  /** Only for the committer. Absent in a running program of 0.9.0 or older. */
+  exportKey?(): Uint8Array
 }
 
 /** What a token key encrypts. */

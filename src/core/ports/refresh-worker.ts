@@ -47,11 +47,24 @@ export interface RecordedAnswer {
   readonly exchange: Exchange
 }
 
+/** A device owes a resend that is due within this time, in ms, because a committer can make it. */
+export const OWED_RESEND_MS = 540_000
+
+/** What the member of a committer may do. */
+export interface CommitterLimits {
+  /** It sends no refresh token after this time, on the monotonic clock, and owes no later resend. */
+  sendsUntilMs(): number
+  /** It starts a refresh only for another process of the profile. */
+  mayStartRefresh(): boolean
+}
+
 /**
- * A process that outlives this one. If this one ends while the watchdog is armed, the watchdog has
- * the profile opened again, so that the other members don't wait for its refresh lock.
+ * A process that outlives this one. If this one ends after it has armed the watchdog, the watchdog
+ * starts a committer, so that the other members don't wait for this device.
  */
 export interface Watchdog {
+  /** Present if this process is a committer itself. No further one follows it. */
+  readonly limits?: CommitterLimits | undefined
   /** Also true if an earlier run has armed it, and didn't disarm it. */
   readonly isArmed: boolean
   /**
@@ -59,6 +72,7 @@ export interface Watchdog {
    * can't be started. Otherwise the promise resolves when that is so.
    */
   starting(): Promise<void> | null
+  /** Does nothing if this run has armed it already. */
   arm(): void
   disarm(): void
 }
@@ -165,9 +179,8 @@ export interface Journal extends AttemptClaims {
    * `claim` or `void` for the token deletes the note. So if a lock has neither a note nor a row,
    * the disk was restored to an earlier state.
    *
-   * Unlike the other calls, this one may return before its note is on the disk, so a power failure
-   * can lose the note. Then quorate treats a token that was never sent as in doubt. But it never
-   * takes a token that was sent for an unused one.
+   * The note is on the disk before the lock can be. Otherwise a power failure between the lock and
+   * the request would look like a lost response.
    */
   intend(parent: Lineage, proposal: string): void
   /** True if the journal still has the note of `intend`. */

@@ -21,6 +21,7 @@ export function atRest(key: Uint8Array): AtRestCipher {
     throw keyUnusable(`the profile's key has ${key.length} bytes, not 32`)
   const own = key.slice()
   return {
+    exportKey: () => Uint8Array.from(own),
     seal: (plain, context) => concat(HEADER, aeadSeal(own, plain, contextBytes(context))),
     open: (sealed, context) => {
       const [version, algorithm] = sealed

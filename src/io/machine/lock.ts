@@ -58,6 +58,16 @@ export function machineLock(path: string): MachineLock {
   }
 }
 
+/** Takes the lock for a moment, so another process that tries just then has to try again. */
+export function isLockFree(path: string): boolean {
+  const lock = machineLock(path)
+  try {
+    return lock.tryAcquire()
+  } finally {
+    lock.close()
+  }
+}
+
 /**
  * Waits until no process holds the lock at `path`. Returns false if a process still holds it after
  * `ms`.

@@ -62,7 +62,8 @@ export class ClusterLogin {
 
   /** Called after each step of the planner. Wakes Raft if the planner waits for a leader. */
   decided(): void {
-    const { effectRunner, planner, sender } = this.loginRunner
+    const { effectRunner, lockWatch, planner, sender } = this.loginRunner
+    lockWatch.update(false)
     const wasUsing = this.#usesUncommittedPair
     this.#usesUncommittedPair = planner.uncommittedPair !== null
     // If the log has another pair instead, this member's may have replaced that one at the server.
@@ -88,6 +89,7 @@ export class ClusterLogin {
     this.pendingRevocations.stop()
     this.peerCheck.stop()
     this.logout.stop()
+    this.loginRunner.lockWatch.stop()
     this.loginRunner.stopWakeUps()
   }
 
@@ -158,8 +160,7 @@ export class ClusterLogin {
     // The backlog may have ended with an entry that has no effect on the login.
     this.loginRunner.tokenChanged()
     this.peerCheck.pairChanged()
-    const { lockWatch, planner } = this.loginRunner
-    lockWatch.update(this.#options.replicatedLog.isCaughtUp && !planner.needsRefresh)
+    this.loginRunner.lockWatch.update(this.#options.replicatedLog.isCaughtUp)
     this.loginRunner.updateStage()
   }
 }

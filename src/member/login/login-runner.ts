@@ -188,7 +188,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.offlineSender = new OfflineSender(sending)
     this.journalCleanup = new JournalCleanup({ endpoint, send, stateMachine, worker })
     this.journalReader = new JournalReader({ endpoint, resultBuilder, stateMachine, worker })
-    this.lockWatch = new LockWatch({ proposals, self, stateMachine, watchdog: worker.watchdog })
+    this.lockWatch = this.#lockWatch()
     this.effectRunner = this.#effectRunner()
     this.commands = new LoginCommands(
       { crypto, identity, localLogout, members, notes, programs, self },
@@ -241,6 +241,20 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
       stateMachine,
       targets: this.targets,
       worker,
+    })
+  }
+
+  #lockWatch(): LockWatch {
+    const { clock, planner, proposals, self, stateMachine, worker } = this.#options
+    return new LockWatch({
+      clock,
+      now: () => this.now(),
+      planner,
+      proposals,
+      self,
+      stateMachine,
+      wake: () => this.decide({ type: "wake" }),
+      watchdog: worker.watchdog,
     })
   }
 

@@ -17,6 +17,7 @@ import type { AttemptKey, TokenKey } from "../../core/refresh/types.ts"
 import type {
   RefreshWorker,
   AttemptVerdict,
+  CommitterLimits,
   RefreshRequest,
   SendResult,
   Watchdog,
@@ -31,7 +32,12 @@ import {
   type ToRefreshWorker,
   type RefreshWorkerSetup,
 } from "./pipe-messages.ts"
-import { refreshWorkerArguments, startDetached, takePrestartedWorker } from "./start-process.ts"
+import {
+  dependsOnFuse,
+  refreshWorkerArguments,
+  startDetached,
+  takePrestartedWorker,
+} from "./start-process.ts"
 import type { ChildProcess } from "node:child_process"
 import type { Socket } from "node:net"
 import { proxyOf } from "../../io/http/proxy.ts"
@@ -39,7 +45,11 @@ import type { WorkerSendJob } from "./send-request.ts"
 
 export interface DetachedRefreshWorkerOptions extends InlineRefreshWorkerOptions {
   readonly files: { readonly journal: string; readonly lock: string; readonly hostLock: string }
+  /** See {@link RefreshWorkerSetup} for these two. */
   readonly committer: readonly string[]
+  readonly handover?: (() => Uint8Array) | undefined
+  /** See {@link Watchdog.limits}. */
+  readonly limits?: CommitterLimits | undefined
   /** The file that exists while the watchdog is armed. Without one, there is no watchdog. */
   readonly lockMarker?: string | undefined
   /**
@@ -96,6 +106,8 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     this.#program = options.program === undefined ? refreshWorkerArguments() : options.program
     const { lockMarker } = options
     this.watchdog = lockMarker === undefined ? undefined : this.#watchdogWith(lockMarker)
+    // No API tells the state of a fuse, and `kind` must not promise a process that can't start.
+    if (lockMarker !== undefined && dependsOnFuse()) void this.#ready()
   }
 
   override get kind(): RefreshWorker["kind"] {
@@ -172,17 +184,21 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
 
   #watchdogWith(marker: string): Watchdog {
     let isArmed = existsSync(marker)
+    const { limits } = this.#options
     return {
+      limits,
       get isArmed() {
         return isArmed
       },
       starting: () => (this.#start()?.isReady === false ? this.#ready().then(() => {}) : null),
       arm: () => {
+        if (limits === undefined ? this.#watched !== null : isArmed) return
         isArmed = true
-        this.#watched = marker
         // The file needs no sync, because no watchdog survives a power failure either. If the disk
         // fails, so does the journal.
         tryOrNull(() => writeFileSync(marker, "", { mode: 0o600 }))
+        if (limits !== undefined) return
+        this.#watched = marker
         this.#start()?.watch(marker)
       },
       disarm: () => {
@@ -206,7 +222,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     const isDue = this.#options.clock.nowMs() >= (this.#failedUntilMs ?? -Infinity)
     const mayStart = isDue && !this.#isClosed
     if (this.#newestProcess === null && this.#program !== null && mayStart) {
-      const { files, identity, committer } = this.#options
+      const { files, identity, committer, handover } = this.#options
       const { encryptionKey } = identity
       const setup: RefreshWorkerSetup = {
         type: "warm",
@@ -214,6 +230,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
         encryptionKey,
         idleMs: IDLE_MS,
         committer,
+        ...(handover && { handover: handover() }),
       }
       this.#newestProcess = RefreshWorkerProcess.start(this.#program, setup)
       this.#options.log?.debug?.("starting a refresh worker")

@@ -9,7 +9,7 @@ import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import { encodeFrame, FrameDecoder } from "../../io/wire/frame.ts"
 import { type WithTurn, withLock, withTurn } from "../../io/wire/released-names.ts"
 
-/** Tells the refresh worker where it works and for whom. Nothing in it is secret. */
+/** Tells the refresh worker where it works and for whom. */
 export interface RefreshWorkerSetup {
   readonly type: "warm"
   readonly journal: string
@@ -26,6 +26,11 @@ export interface RefreshWorkerSetup {
    * (`runProgram`) needs only the others. Empty if there is no such program.
    */
   readonly committer: readonly string[]
+  /**
+   * For the committer, with the profile's key (`session/process/handover.ts`). Absent from 0.9.0
+   * and older.
+   */
+  readonly handover?: Uint8Array | undefined
 }
 
 export type ToRefreshWorker =

@@ -58,6 +58,12 @@ export function refreshWorkerArguments(): readonly string[] | null {
   return programText !== "" && canStartChildPrograms() ? [FROM_STDIN] : null
 }
 
+/** True if the refresh worker starts only while Electron's fuse `runAsNode` is on. */
+export function dependsOnFuse(): boolean {
+  const isMain = isElectron() && Reflect.get(process, "type") === "browser"
+  return isMain && !Reflect.has(globalThis, REGISTERED)
+}
+
 /** Returns the environment for a process that we start. */
 export function childProcessEnvironment(
   env: NodeJS.ProcessEnv,
@@ -83,10 +89,15 @@ function checkoutCache(base: string | undefined): Readonly<Record<string, string
 /**
  * Starts this executable detached from this process, as Node or as a refresh worker. Its descriptor
  * 3 is a pipe where `pipe` is true.
+ *
+ * @param input is written to its stdin.
  */
-export function startDetached(args: readonly string[], pipe: boolean = false): ChildProcess {
+export function startDetached(
+  args: readonly string[],
+  pipe: boolean = false,
+  input: Uint8Array | string | undefined = args[0] === FROM_STDIN ? programText : undefined,
+): ChildProcess {
   const isNode = !args.includes(AS_REFRESH_WORKER)
-  const isText = args[0] === FROM_STDIN
   // Loaded late, because the refresh worker also loads this file but seldom starts a process, and
   // callers wait for the worker's own start.
   const { spawn } = process.getBuiltinModule("node:child_process")
@@ -99,13 +110,17 @@ export function startDetached(args: readonly string[], pipe: boolean = false): C
       ...(isNode ? {} : pickVariables(process.env, PASSED_TO_APPLICATION)),
     },
     // Overlapped, because on Windows a pending read would hold up every write of a normal "pipe".
-    stdio: [isText ? "pipe" : "ignore", "ignore", "ignore", pipe ? "overlapped" : "ignore"],
+    stdio: [
+      input === undefined ? "ignore" : "pipe",
+      "ignore",
+      "ignore",
+      pipe ? "overlapped" : "ignore",
+    ],
   })
   child.unref()
-  if (isText) {
+  if (input !== undefined) {
     const stdin = child.stdin as Socket
-    // The refresh worker gets no order before it has read all of it.
-    stdin.on("error", () => {}).end(programText)
+    stdin.on("error", () => {}).end(input)
     stdin.unref()
   }
   // A failed start doesn't have to be handled here, because callers check what the process does.
@@ -117,12 +132,22 @@ const AFTER_SIGTERM_MS = 10_000
 
 /** Tells a committer that a shutdown began before its start, so that it gets no signal. */
 export const AFTER_SIGTERM = "--after-sigterm"
+/** Tells a committer to read the handover from its stdin. */
+export const WITH_HANDOVER = "--handover"
 
-/** Lets this process finish a refresh while the machine shuts down, but not delay that for long. */
-export function exitSoonAfterSigterm(hasCome: boolean): void {
-  const exitSoon = (): void => void setTimeout(() => process.exit(0), AFTER_SIGTERM_MS).unref()
+/**
+ * Lets this process finish a refresh while the machine shuts down, but not delay that for long.
+ *
+ * @returns a function that tells whether the signal has come.
+ */
+export function exitSoonAfterSigterm(hasCome: boolean): () => boolean {
+  let timer: NodeJS.Timeout | null = null
+  const exitSoon = (): void => {
+    timer ??= setTimeout(() => process.exit(0), AFTER_SIGTERM_MS).unref()
+  }
   process.on("SIGTERM", exitSoon)
   if (hasCome) exitSoon()
+  return () => timer !== null
 }
 
 // Starts the refresh worker's process before its primary process is ready to use it. Both take

@@ -1,8 +1,7 @@
 /**
  * The refresh worker process: waits for an order, sends the request, records the response, waits
  * for the next order, and exits when none comes. This file decides when the worker rejects an
- * order, and what it does when the primary process has exited in the middle of a refresh. It cannot
- * decrypt recorded responses and reads no token.
+ * order, and what it does when the primary process has exited in the middle of a refresh.
  *
  * Loads as little as it can: when a refresh was not foreseen, a caller waits for this process to
  * start.
@@ -19,11 +18,12 @@ import { sealerTo } from "../../io/crypto/sealed-to.ts"
 import { connectEarly } from "../../io/oauth/early-connection.ts"
 import { sendExchange } from "../../io/oauth/exchange.ts"
 import { systemClock } from "../../io/machine/clock.ts"
-import { machineLock } from "../../io/machine/lock.ts"
+import { isLockFree, machineLock } from "../../io/machine/lock.ts"
 import type { Journal } from "../../core/ports/refresh-worker.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { PreopenedConnection } from "../../core/ports/token-endpoint.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
+import { hasUnmarkedResponse } from "../compat/unmarked-response.ts"
 import {
   encodePipeMessage,
   type FromRefreshWorker,
@@ -39,7 +39,12 @@ import {
   sendRequest,
   type SentRequest,
 } from "./send-request.ts"
-import { AFTER_SIGTERM, exitSoonAfterSigterm, startDetached } from "./start-process.ts"
+import {
+  AFTER_SIGTERM,
+  exitSoonAfterSigterm,
+  startDetached,
+  WITH_HANDOVER,
+} from "./start-process.ts"
 
 /**
  * Wait this long for the lock, in ms, because a process that judges a record holds it for a moment.
@@ -71,16 +76,23 @@ interface RefreshWorkerFiles {
   readonly lock: MachineLock
 }
 
-/** Finishes a refresh, given the arguments of the committer (`RefreshWorkerSetup`). */
-export type Commit = (committer: readonly string[], hadSigterm: boolean) => Promise<void> | void
+/** Runs or starts the committer, given its arguments (`RefreshWorkerSetup`). */
+export type Commit = (
+  committer: readonly string[],
+  passed: { readonly handover: Uint8Array | undefined; readonly hadSigterm: () => boolean },
+) => Promise<void>
 
 /** Serves the primary process at the other end of the pipe, then exits. */
 export function runWorker(pipe: Socket, commit: Commit = startCommitter): void {
   new RefreshWorkerLoop(pipe, commit).start()
 }
 
-function startCommitter(committer: readonly string[], hadSigterm: boolean): void {
-  if (committer[0] !== "") startDetached(hadSigterm ? [...committer, AFTER_SIGTERM] : committer)
+const startCommitter: Commit = async (committer, { hadSigterm, handover }) => {
+  if (committer[0] === "") return
+  const flags = [...(hadSigterm() ? [AFTER_SIGTERM] : []), ...(handover ? [WITH_HANDOVER] : [])]
+  const { stdin } = startDetached([...committer, ...flags], false, handover)
+  // This process exits next, which would cut the handover short.
+  if (stdin !== null) await new Promise((sent) => stdin.once("finish", sent).once("close", sent))
 }
 
 class RefreshWorkerLoop {
@@ -99,7 +111,7 @@ class RefreshWorkerLoop {
   #hadSigterm = false
   /** The attempt that last got a response. */
   #last: AttemptKey | null = null
-  /** The file that exists while the member may hold the refresh lock. */
+  /** The file that exists while the device owes the cluster something (`lock-watch.ts`). */
   #marker: string | null = null
 
   constructor(pipe: Socket, commit: Commit) {
@@ -151,15 +163,14 @@ class RefreshWorkerLoop {
    */
   async #finishRefresh(): Promise<void> {
     if (this.#files === null || this.#files.setup.committer.length === 0) return
-    const { committer, hostLock, journal } = this.#files.setup
+    const { setup } = this.#files
+    const { committer, handover, hostLock } = setup
     try {
       const until = performance.now() + SUCCESSOR_MS
-      while (this.#isWatching && !isFree(hostLock) && performance.now() < until)
+      while (this.#isWatching && !isLockFree(hostLock) && performance.now() < until)
         await pause(LOOK_MS)
-      const last = this.#last
-      // A refresh without the lock, or a resend, leaves only its record.
-      if (this.#isWatching || (last !== null && isFree(hostLock) && isRecorded(journal, last)))
-        await this.#commit(committer, this.#hadSigterm)
+      if (this.#isWatching || hasUnmarkedResponse(setup, this.#last))
+        await this.#commit(committer, { handover, hadSigterm: () => this.#hadSigterm })
     } catch {
       // The next process that opens the profile finishes the refresh.
     }
@@ -333,26 +344,5 @@ async function recordAnswer(files: RefreshWorkerFiles, sent: AnsweredRequest): P
     } catch {
       // The next pass of the loop fails in the same way, and waits.
     }
-  }
-}
-
-function isFree(path: string): boolean {
-  const lock = machineLock(path)
-  try {
-    return lock.tryAcquire()
-  } finally {
-    lock.close()
-  }
-}
-
-/**
- * Opens the journal again, because the handle that recorded the response may have failed before.
- */
-function isRecorded(path: string, key: AttemptKey): boolean {
-  const journal = sqliteJournal(path)
-  try {
-    return journal.read(key).type === "answered"
-  } finally {
-    journal.close()
   }
 }

@@ -1,20 +1,32 @@
 /**
- * Keeps the {@link Watchdog} armed for as long as this member may hold the refresh lock: from just
- * before its proposal until the log has released the lock, or has recorded the refresh as in doubt.
- * It releases nothing itself. The planner does that, from the journal.
+ * Keeps the {@link Watchdog} armed for as long as this device owes the cluster something that only
+ * it can deliver. That is also the committer's exit condition. The device owes:
+ *
+ * - the release of its refresh lock, from just before the proposal until the log has the outcome;
+ * - the outcome of a resend, or of a request without the lock that uses the refresh token up;
+ * - a resend that is due within a committer's life.
+ *
+ * This file delivers none of them. The planner does that, from the journal.
  *
  * A proposal whose outcome is unknown may be committed late, for example by a `git push` that has
  * outlived its process. It counts as decided once a later entry of this member has been applied.
  */
 
-import type { Watchdog } from "../../core/ports/refresh-worker.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import { OWED_RESEND_MS, type Watchdog } from "../../core/ports/refresh-worker.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
-import type { MemberId } from "../../core/refresh/types.ts"
+import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
+import type { ClockReadings, MemberId } from "../../core/refresh/types.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import { BARRIER } from "../../core/refresh/barrier.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 
 export interface LockWatchOptions {
+  readonly clock: Clock
+  readonly now: () => ClockReadings
+  readonly planner: RefreshPlanner
+  /** Steps the planner, after which {@link LockWatch.update} is called. */
+  readonly wake: () => void
   readonly proposals: Proposals
   readonly self: MemberId
   readonly stateMachine: StateMachine
@@ -35,10 +47,22 @@ export class LockWatch {
    */
   readonly #proposing = new Map<string, number>()
   #awaitsBarrier = false
+  #cancelTimer: () => void = () => {}
 
   constructor(options: LockWatchOptions) {
     this.#options = options
     this.#unknown = this.#inherited = options.watchdog?.isArmed === true ? 1 : 0
+  }
+
+  /** False in a committer that may send no refresh token any more. */
+  get maySend(): boolean {
+    const { clock, watchdog } = this.#options
+    return watchdog?.limits === undefined || clock.nowMs() <= watchdog.limits.sendsUntilMs()
+  }
+
+  /** False in a committer that has no caller. */
+  get mayStartRefresh(): boolean {
+    return this.maySend && this.#options.watchdog?.limits?.mayStartRefresh() !== false
   }
 
   /** See {@link Watchdog.starting}. */
@@ -68,17 +92,57 @@ export class LockWatch {
   }
 
   /**
-   * Called after each batch of the log's inputs.
+   * Called after each step of the planner, and after each batch of the log's inputs.
    *
-   * @param isQuiet true if the member has caught up with a leader, and needs no refresh.
+   * @param mayPropose true after a batch, if the member has caught up with a leader.
    */
-  update(isQuiet: boolean): void {
-    const { self, stateMachine, watchdog } = this.#options
-    if (watchdog?.isArmed !== true || this.#proposing.size > 0) return
-    const { lock } = stateMachine.state
-    if (lock?.holder === self && lock.doubt === null) return
-    if (this.#decided === this.#unknown) watchdog.disarm()
-    else if (isQuiet && !this.#awaitsBarrier) void this.#commitBarrier()
+  update(mayPropose: boolean): void {
+    const { planner, watchdog } = this.#options
+    if (watchdog === undefined) return
+    this.stop()
+    // A process that only looks at the login, such as `quorate status`, leaves no committer behind,
+    // which would resend under that process's policy.
+    const isResponsible = planner.isInUse || watchdog.limits !== undefined
+    const owes = this.#owesOutcome() || this.#owesResend(watchdog, isResponsible)
+    if (!owes && this.#decided === this.#unknown) {
+      if (watchdog.isArmed) watchdog.disarm()
+      return
+    }
+    if (isResponsible) watchdog.arm()
+    // A refresh that is about to start decides the proposals without a further entry.
+    const isQuiet = !owes && !(planner.needsRefresh && this.#canTakeLock())
+    if (mayPropose && isQuiet && !this.#awaitsBarrier) void this.#commitBarrier()
+  }
+
+  stop(): void {
+    this.#cancelTimer()
+  }
+
+  #canTakeLock(): boolean {
+    return this.mayStartRefresh && this.#options.stateMachine.state.lock?.doubt == null
+  }
+
+  #owesOutcome(): boolean {
+    const { planner, self, stateMachine } = this.#options
+    const { lock, provider } = stateMachine.state
+    if (this.#proposing.size > 0 || planner.hasUnreportedAttempt) return true
+    if (lock?.holder === self && lock.doubt === null) return true
+    const usesTokenUp = provider?.settings.replayPolicy.type !== "multi-use"
+    return usesTokenUp && (planner.isSendingWithoutLock || planner.hasUncommittedResult)
+  }
+
+  /** Also sets a timer for the moment at which the result changes. */
+  #owesResend({ isArmed, limits }: Watchdog, isResponsible: boolean): boolean {
+    const { clock, now, planner, self, stateMachine, wake } = this.#options
+    if (stateMachine.state.lock?.holder !== self || !(isResponsible || isArmed)) return false
+    const at = now()
+    const dueMs = planner.resendAt(at)
+    if (dueMs === null) return false
+    if (limits !== undefined) return Math.max(dueMs, at.now) <= limits.sendsUntilMs()
+    const changesAtMs = [dueMs - OWED_RESEND_MS, dueMs].find((ms) => ms > at.now)
+    if (changesAtMs !== undefined) this.#cancelTimer = clock.timer(Math.ceil(changesAtMs), wake)
+    // If the login isn't in use by then, the resend isn't made.
+    return dueMs - OWED_RESEND_MS <= at.now && (isResponsible || dueMs > at.now)
   }
 
   #decide(count: number): void {

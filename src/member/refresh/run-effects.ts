@@ -100,7 +100,8 @@ export class EffectRunner {
         return
       case "spend": {
         const { consent, lock } = effect
-        const work = (): Promise<AttemptResult> => sender.send(lock, this.#permission(consent))
+        const work = (): Promise<AttemptResult> =>
+          sender.send(lock, this.#permission(consent, true))
         return void this.#attempt(lock, work, this.#events.attemptBegins(lock))
           .then(() => sender.wasSentTwice)
           .then((isTwice) => (isTwice ? this.offerFoundPairs() : undefined))
@@ -148,8 +149,10 @@ export class EffectRunner {
     return clock.uptimeMs() < this.#pausedUntilMs || carryOver.isPending
   }
 
-  #permission(hasConsent: boolean): SendConditions {
-    return { hasConsent, isPaused: () => this.#isPaused }
+  #permission(hasConsent: boolean, hasLock: boolean): SendConditions {
+    const { lockWatch } = this.#options
+    const isAllowed = (): boolean => (hasLock ? lockWatch.maySend : lockWatch.mayStartRefresh)
+    return { hasConsent, isPaused: () => this.#isPaused || !isAllowed() }
   }
 
   proposalEnded(id: string, result: ProposalEnd): void {
@@ -244,7 +247,8 @@ export class EffectRunner {
 
   #takeLock(key: string, entry: EntryOf<"lock">): void {
     const { lockWatch, sender, stateMachine, targets } = this.#options
-    if (this.#isPaused) return this.#decide({ type: "proposal-ended", key, result: "refused" })
+    if (this.#isPaused || !lockWatch.mayStartRefresh)
+      return this.#decide({ type: "proposal-ended", key, result: "refused" })
     const target = targets.choose()
     this.#events.lockRequested(entry)
     sender.connect()
@@ -327,7 +331,7 @@ export class EffectRunner {
   async #sendOffline(pair: TokenPair, consent: boolean): Promise<void> {
     try {
       const ended = this.#events.attemptBegins(pair)
-      const attempt = await this.#options.offlineSender.send(pair, this.#permission(consent))
+      const attempt = await this.#options.offlineSender.send(pair, this.#permission(consent, false))
       if (attempt.end === null || !isWithdrawn(attempt.end)) ended(endOfOffline(attempt.end))
       this.#decide({ type: "offline-ended", lineage: pair.lineage, ...attempt })
     } catch (error) {

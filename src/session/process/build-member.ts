@@ -9,6 +9,8 @@ import { join, resolve } from "node:path"
 import { tryOrNull } from "../../core/base/errors.ts"
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { DEFAULT_RAFT_TIMING } from "../../core/raft/pacing.ts"
+import type { CommitterLimits, Journal } from "../../core/ports/refresh-worker.ts"
+import type { RefreshPolicy } from "../../core/refresh/planner/refresh-policy.ts"
 import { DetachedRefreshWorker } from "../../member/refresh-worker/detached.ts"
 import { publicKeyOf } from "../../io/crypto/member-key.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
@@ -49,6 +51,7 @@ import { saveProviderChange } from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"
 import { type StandbyHooks, standbyHooks } from "../standby/member-hooks.ts"
 import { createLoginNotesStore } from "../standby/login-notes.ts"
+import { encodeHandover } from "./handover.ts"
 import { LazyTransport } from "./lazy-network.ts"
 import { loadNetworkCode } from "./load-network.ts"
 import { checkStoreForRestore } from "./restored-store.ts"
@@ -65,6 +68,8 @@ export interface BuildMemberOptions {
   readonly isShortLived: boolean
   /** See `ClusterCoordinatorOptions`. */
   readonly servesBeforeNetwork?: boolean | undefined
+  /** Present if this process is a committer. */
+  readonly limits?: CommitterLimits | undefined
   readonly makeTicket?: MakeTicket | undefined
   readonly memberPort?: MemberPort | undefined
   readonly log: Log | null
@@ -197,28 +202,15 @@ export function buildMember(
   const { members } = settings.cluster
   const genesis = establishFirstLog(profile, storage, members)
   const { self, founders, contacts, incarnation, level } = genesis
-  const committer = siblingProgramArgument(import.meta.url, "committer") ?? ""
   const journal = sqliteJournal(directory.courierDb)
-  const worker = new DetachedRefreshWorker({
-    files: {
-      journal: directory.courierDb,
-      lock: directory.courierLock,
-      hostLock: directory.hostLock,
-    },
-    lockMarker: directory.lockMarker,
-    // The committer runs in another directory.
-    committer: [committer, directory.path, ...(members === null ? [] : [resolve(members)])],
-    journal,
-    lock: machineLock(directory.courierLock),
-    send: sendExchange,
-    dial: connectEarly,
-    crypto: nodeCrypto,
-    identity,
-    clock: systemClock,
-    log: options.log,
-  })
   const { notedPort, ...checked } = checkStoreForRestore(storage, directory.stateDb, self)
   if (checked.isRestored) options.log?.info("the profile was restored from a backup, or copied")
+  // A restored store may still show an unclear refresh that was resolved later. So the user is
+  // asked before the token is sent again.
+  const refreshPolicy: RefreshPolicy = {
+    ...settings.refreshPolicy,
+    ...(checked.isRestored && { lastResort: "ask" }),
+  }
   const memberOptions: ClusterCoordinatorOptions = {
     self,
     founders,
@@ -234,15 +226,13 @@ export function buildMember(
     network: () => currentNetwork(founders.clusterId),
     random: Math.random,
     transport: network(profile, storage, genesis, options, notedPort),
-    worker,
+    worker: buildWorker(profile, journal, refreshPolicy, options),
     ...aboutProvider(profile, storage),
     crypto: nodeCrypto,
     identity,
     send: sendExchange,
     raft: DEFAULT_RAFT_TIMING,
-    // A restored store may still show an unclear refresh that was resolved later. So the user is
-    // asked before the token is sent again.
-    refreshPolicy: { ...settings.refreshPolicy, ...(checked.isRestored && { lastResort: "ask" }) },
+    refreshPolicy,
     ...aboutStandby(profile, storage, founders.clusterId),
     refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
     isShortLived: options.isShortLived,
@@ -257,6 +247,32 @@ export function buildMember(
   const coordinator = clusterCoordinator(withStorage(memberOptions, profile, options))
   keepTokenCache(coordinator, storage, profile.atRest)
   return coordinator
+}
+
+function buildWorker(
+  { atRest, directory, identity }: Profile,
+  journal: Journal,
+  policy: RefreshPolicy,
+  { limits, log, settings: { cluster } }: BuildMemberOptions,
+): DetachedRefreshWorker {
+  const { courierDb, courierLock, hostLock, lockMarker, path } = directory
+  const program = siblingProgramArgument(import.meta.url, "committer") ?? ""
+  // The committer runs in another directory.
+  const committer = [program, path, ...(cluster.members === null ? [] : [resolve(cluster.members)])]
+  const handover = (): Uint8Array => encodeHandover(atRest, policy, cluster)
+  return new DetachedRefreshWorker({
+    files: { journal: courierDb, lock: courierLock, hostLock },
+    lockMarker,
+    ...(limits === undefined ? { committer, handover } : { committer: [], limits }),
+    journal,
+    lock: machineLock(courierLock),
+    send: sendExchange,
+    dial: connectEarly,
+    crypto: nodeCrypto,
+    identity,
+    clock: systemClock,
+    log,
+  })
 }
 
 /** Adds the setup of a storage witness, and the witness itself if the profile has one. */

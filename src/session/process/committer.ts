@@ -1,13 +1,25 @@
 /**
  * The program that a refresh worker starts if its primary process has ended in the middle of a
- * refresh. See `commit-kept.ts`.
+ * refresh. See `committer-life.ts`.
  *
  * Arguments: the profile's directory, and the members file if the application named one.
  */
 
-import { AFTER_SIGTERM, exitSoonAfterSigterm } from "../../member/refresh-worker/start-process.ts"
+import { buffer } from "node:stream/consumers"
+
+import {
+  AFTER_SIGTERM,
+  exitSoonAfterSigterm,
+  WITH_HANDOVER,
+} from "../../member/refresh-worker/start-process.ts"
 import { commitKept } from "./commit-kept.ts"
 
-const [profile, members] = process.argv.slice(2).filter((word) => !word.startsWith("--"))
-exitSoonAfterSigterm(process.argv.includes(AFTER_SIGTERM))
-if (profile !== undefined) void commitKept(profile, members)
+async function main(): Promise<void> {
+  const [profile, members] = process.argv.slice(2).filter((word) => !word.startsWith("--"))
+  const hadSigterm = exitSoonAfterSigterm(process.argv.includes(AFTER_SIGTERM))
+  const handover = process.argv.includes(WITH_HANDOVER) ? await buffer(process.stdin) : undefined
+  if (profile !== undefined) await commitKept(profile, members, undefined, { hadSigterm, handover })
+}
+
+// The executable contains this file as CommonJS, which has no top-level `await`.
+void main()

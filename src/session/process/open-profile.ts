@@ -26,7 +26,7 @@ import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { startRefreshWorkerAhead } from "../../member/refresh-worker/start-process.ts"
-import type { SessionOptions } from "../../io/wire/options/session.ts"
+import type { ClusterOptions, SessionOptions } from "../../io/wire/options/session.ts"
 import {
   checkProfileOption,
   keyOptions,
@@ -58,6 +58,7 @@ import type { ServedInvitation } from "../devices/device-types.ts"
 import type * as InvitePart from "../invite/invite.ts"
 import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
+import type { CommitterMember, CommitterRole } from "./committer-life.ts"
 import { loadNetworkCode } from "./load-network.ts"
 import { loadPrimaryCode } from "./load-primary.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
@@ -176,6 +177,27 @@ async function open(
     await coordinator.close()
     throw error
   }
+}
+
+/** Opens only the member, because a committer has no callers of its own. */
+export async function openAsCommitter(
+  profile: string,
+  cluster: ClusterOptions,
+  key: AtRestCipher,
+  committer: CommitterRole,
+): Promise<CommitterMember> {
+  const election = newElection({
+    committer,
+    directory: openProfileDirectory(profile),
+    options: { profile, cluster },
+    keyOf: () => Promise.resolve(key),
+    isShortLived: false,
+    patienceMs: Infinity,
+    refreshes: false,
+    log: null,
+  })
+  await election.take()
+  return { coordinator: election.coordinator, clients: () => election.clients }
 }
 
 async function loadInviteCode(): Promise<typeof InvitePart> {

@@ -27,6 +27,8 @@ import { PrimaryProxy } from "./failover.ts"
 export interface PrimaryMember {
   readonly coordinator: Coordinator
   readonly memberPort?: MemberPort | undefined
+  /** The number of its IPC clients. */
+  readonly clients?: () => number
   /** Closes the socket, then the member, then the lock. */
   close(): Promise<void>
 }
@@ -137,6 +139,11 @@ export class PrimaryElection {
     return this.#currentRole?.role ?? null
   }
 
+  /** The number of IPC clients that this process serves. */
+  get clients(): number {
+    return this.#currentRole?.clients?.() ?? 0
+  }
+
   /** Undefined unless this process is the primary process. */
   get memberPort(): MemberPort | undefined {
     return this.#currentRole?.memberPort
@@ -197,9 +204,12 @@ export class PrimaryElection {
     switch (contact.type) {
       case "refused":
         throw contact.error
-      case "silent":
-        this.coordinator.explain("host_silent")
-        return null
+      case "silent": {
+        // With Deno, the children of a dead primary process inherit its socket, and keep it open.
+        const role = this.#closed ? null : await this.#primary()
+        if (role === null) this.coordinator.explain("host_silent")
+        return role
+      }
       case "link":
         this.#socketMark = mark
         return this.#ipcClient(contact.link)

@@ -5,6 +5,7 @@
  * IPC clients need neither.
  */
 
+import { isElectron } from "../../io/machine/child-program.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { serveProfile } from "../../io/machine/ipc/primary-socket.ts"
 import { machineLock } from "../../io/machine/lock.ts"
@@ -26,7 +27,9 @@ import { buildMember, loadWitnessStorage } from "./build-member.ts"
 import { yieldToEventLoop } from "./load-in-steps.ts"
 import type { PrimaryMember } from "./primary-election.ts"
 import { QUIT_MS, waitUntilSafeToExit } from "./last-answer.ts"
-import { lacksCommitter, waitUntilRefreshEnds } from "./refresh-end.ts"
+import type { CommitterRole } from "./committer-life.ts"
+import { packagingProblem, warnAboutPackaging } from "./packaging.ts"
+import { waitUntilRefreshEnds } from "./refresh-end.ts"
 import { OldReleases } from "../compat/old-releases.ts"
 import { learnTimeAfterBoot } from "./time-after-boot.ts"
 
@@ -49,6 +52,8 @@ export interface PrimaryOptions {
   readonly isShortLived: boolean
   /** See `ClusterCoordinatorOptions`. */
   readonly servesBeforeNetwork?: boolean | undefined
+  /** Present if this process is a committer. */
+  readonly committer?: CommitterRole | undefined
   readonly log: Log | null
 }
 
@@ -59,11 +64,24 @@ export interface PrimaryOptions {
  * @throws QuorateError like `openSession`.
  */
 export async function hostProfile(
-  { directory, isShortLived, keyOf, log, options, reopen, servesBeforeNetwork }: PrimaryOptions,
+  {
+    committer,
+    directory,
+    isShortLived,
+    keyOf,
+    log,
+    options,
+    reopen,
+    servesBeforeNetwork,
+  }: PrimaryOptions,
   lock: HeldLock,
 ): Promise<PrimaryMember> {
   try {
-    const settings = parseSessionOptions(options)
+    const settings = {
+      ...parseSessionOptions(options),
+      ...(committer && { refreshPolicy: committer.policy }),
+    }
+    warnAboutPackaging()
     const sealed = await keyOf(settings.provider !== null)
     const storage = sqliteStorage(directory.stateDb)
     try {
@@ -79,6 +97,7 @@ export async function hostProfile(
         oldestLevel: () => older.level(),
         settings,
         isShortLived,
+        limits: committer?.limits,
         log,
         reopen,
         servesBeforeNetwork,
@@ -86,8 +105,8 @@ export async function hostProfile(
         witness,
         makeTicket: left === null ? undefined : (...about) => left.make(...about),
       })
-      const hosted = await serve(coordinator, storage, profile, lock, older)
-      return { coordinator, memberPort, close: () => (left?.close(), hosted.close()) }
+      const hosted = await serve(coordinator, storage, profile, lock, { committer, older })
+      return { ...hosted, memberPort, close: () => (left?.close(), hosted.close()) }
     } catch (error) {
       storage.close()
       throw error
@@ -103,7 +122,7 @@ async function serve(
   storage: Storage,
   profile: Profile,
   lock: HeldLock,
-  older: OldReleases,
+  { committer, older }: Pick<PrimaryOptions, "committer"> & { readonly older: OldReleases },
 ): Promise<PrimaryMember> {
   try {
     // A hardened member needs this key to decrypt its tokens, so load it before callers see the
@@ -111,23 +130,32 @@ async function serve(
     if (coordinator.status().hardened === true) await profile.identity.hybridKey()
     // IPC clients can already connect while the member writes its first vote.
     const started = coordinator.start()
-    const ipcClients = await serveProfile(profile.directory, coordinator, started, () =>
-      older.seen(),
+    const ipcClients = await serveProfile(
+      profile.directory,
+      coordinator,
+      started,
+      () => older.seen(),
+      committer?.admits,
     )
     updateTokenCacheSoon(coordinator, storage, profile.atRest)
     const stay = followMachine(coordinator)
     return {
       coordinator,
+      clients: () => ipcClients.clients,
       close: async () => {
         stay()
         const { directory } = profile
         const workerLock = (): MachineLock => machineLock(directory.courierLock)
+        const quitsAtMs = systemClock.nowMs() + QUIT_MS
         // Run every step, even if an earlier one fails. If the member went on without its lock, it
         // would serve IPC clients beside the next primary process. If the lock stayed taken, no
         // process could become the primary while this application runs.
         await inOrder([
           () => waitUntilSafeToExit({ coordinator, clock: systemClock, lock: workerLock }),
-          () => lacksCommitter(directory) && waitUntilRefreshEnds(directory, QUIT_MS),
+          () =>
+            committer === undefined &&
+            mustFinishRefresh(coordinator, profile) &&
+            waitUntilRefreshEnds(directory, quitsAtMs - systemClock.nowMs()),
           () => updateTokenCache(coordinator, storage, profile.atRest),
           () => ipcClients.close(),
           () => coordinator.close(),
@@ -139,6 +167,13 @@ async function serve(
     await coordinator.close()
     throw error
   }
+}
+
+/** True if `close()` can't leave a refresh to a committer. */
+function mustFinishRefresh(coordinator: MemberCoordinator, { atRest }: Profile): boolean {
+  // Electron may quit for an installer, which kills every process in the application's folder.
+  if (isElectron() || packagingProblem() !== null) return true
+  return coordinator.status().courier === "inline" || atRest.exportKey === undefined
 }
 
 /**

@@ -9,13 +9,13 @@
  * itself.
  */
 
-import { createRequire } from "node:module"
 import { Socket } from "node:net"
 import { isAbsolute, resolve } from "node:path"
 import { getCallSites } from "node:util"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { AS_REFRESH_WORKER, registerProgram } from "../../member/refresh-worker/start-process.ts"
+import type { Commit } from "../../member/refresh-worker/worker.ts"
 import {
   isElectron,
   isSingleExecutable,
@@ -66,10 +66,11 @@ function ownArguments(caller: string = ""): readonly string[] | null {
   const [, main = ""] = process.argv
   // Code from `node --eval` has no file.
   if (!isAbsolute(main)) return null
+  // webpack replaces an imported `createRequire`, and warns about it.
+  const { resolve: resolveFile } = process.getBuiltinModule("node:module").createRequire(main)
   // In an editor's extension the main file belongs to the editor, and only the editor can start it.
   // The path may be a link, or lack its extension.
-  const isOwn =
-    tryOrNull(() => createRequire(main).resolve(main) === modulePathFromLocation(caller)) === true
+  const isOwn = tryOrNull(() => resolveFile(main) === modulePathFromLocation(caller)) === true
   return isOwn ? [main] : null
 }
 
@@ -104,12 +105,12 @@ async function runRefreshWorker(): Promise<never> {
 }
 
 /**
- * Finishes the refresh in this process, which has the code for it. Never uses a key from the
- * keychain. Every process of this user can start the application like this and then ask the
- * profile's new primary process for its token, although the keychain may trust the application
- * alone. If the key is in the keychain, the application's next session finishes it.
+ * Runs the committer in this process, which has the code for it. Never asks the keychain for a key
+ * that wasn't handed over. Every process of this user can start the application like this and then
+ * ask the profile's new primary process for its token, although the keychain may trust the
+ * application alone.
  */
-async function commitHere([, profile, members]: readonly string[]): Promise<void> {
+const commitHere: Commit = async ([, profile, members], passed) => {
   const { commitKept } = await import("./commit-kept.ts")
-  if (profile !== undefined) await commitKept(profile, members, "file")
+  if (profile !== undefined) await commitKept(profile, members, "file", passed)
 }

@@ -8,12 +8,30 @@ function watching(isArmed = false) {
     arm: () => void (watchdog.isArmed = true),
     disarm: () => void (watchdog.isArmed = false),
   }
-  const state: { lock: object | null } = { lock: null }
+  const planner = { dueMs: null as number | null, isInUse: false, resendAt: () => planner.dueMs }
+  const timers: number[] = []
+  const clock = { nowMs: () => 0, timer: (atMs: number) => (timers.push(atMs), () => {}) }
+  const state: { provider?: object; lock: object | null } = { lock: null }
   /** Each function commits one barrier. */
   const barriers: (() => void)[] = []
   const proposals = { submit: () => new Promise<void>((commit) => barriers.push(commit)) }
-  const options = { proposals, self: "a", stateMachine: { state }, watchdog }
-  return { barriers, state, watchdog, watch: new LockWatch(options as unknown as LockWatchOptions) }
+  const options = {
+    clock,
+    now: () => ({ now: 0 }),
+    planner,
+    proposals,
+    self: "a",
+    stateMachine: { state },
+    watchdog,
+  }
+  return {
+    barriers,
+    planner,
+    timers,
+    state,
+    watchdog,
+    watch: new LockWatch(options as unknown as LockWatchOptions),
+  }
 }
 
 test.for([null, { holder: "a", doubt: {} }])(
@@ -60,4 +78,47 @@ test("any entry of this run decides the proposal of an earlier run", () => {
   watch.update(true)
 
   expect([watchdog.isArmed, barriers]).toEqual([false, []])
+})
+
+test.for([
+  { dueMs: 540_000, isInUse: true, isArmed: true, timers: [540_000] },
+  { dueMs: 600_000, isInUse: true, isArmed: false, timers: [60_000] },
+  { dueMs: null, isInUse: true, isArmed: false, timers: [] },
+  { dueMs: 1_000, isInUse: false, isArmed: false, timers: [] },
+])("only a resend that a committer would make is owed: %j", ({ dueMs, isInUse, ...expected }) => {
+  const { planner, state, timers, watch, watchdog } = watching()
+  state.lock = { holder: "a", doubt: {} }
+  Object.assign(planner, { dueMs, isInUse })
+
+  watch.update(true)
+
+  expect({ isArmed: watchdog.isArmed, timers }).toEqual(expected)
+})
+
+test.for([
+  ["hasUnreportedAttempt", "strict", true],
+  ["isSendingWithoutLock", "strict", true],
+  ["hasUncommittedResult", "strict", true],
+  ["hasUncommittedResult", "multi-use", false],
+] as const)("%s with the policy %s arms the watchdog: %s", ([fact, type, isArmed]) => {
+  const { planner, state, watch, watchdog } = watching()
+  state.provider = { settings: { replayPolicy: { type } } }
+  Object.assign(planner, { [fact]: true, isInUse: true })
+
+  watch.update(false)
+
+  expect(watchdog.isArmed).toBe(isArmed)
+})
+
+test("only a run that uses the login leaves a committer for what an earlier run owes", () => {
+  const { planner, watch, watchdog } = watching(true)
+  let arms = 0
+  watchdog.arm = () => void (arms += 1)
+  watch.update(false)
+  expect(arms).toBe(0)
+
+  planner.isInUse = true
+  watch.update(false)
+
+  expect(arms).toBe(1)
 })

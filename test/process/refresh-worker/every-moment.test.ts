@@ -4,7 +4,7 @@
 
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdtempSync, renameSync, writeFileSync } from "node:fs"
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
@@ -15,8 +15,7 @@ import type { AuthorizationServer } from "../../../cluster/authorization-server/
 import { createProfiles } from "../../../cluster/harness/founding.ts"
 import { freePort } from "../../../cluster/free-port.ts"
 import packageJson from "../../../package.json" with { type: "json" }
-import { waitUntilLockIsFree } from "../../../src/io/machine/lock.ts"
-import type { Session } from "../../../src/index.ts"
+import type { KeyHolder, Session } from "../../../src/index.ts"
 import { removeFolder, untilUnused } from "../../helpers/folders.ts"
 import { directory, login, open, server } from "../../session/profiles.ts"
 import { application } from "../packed.ts"
@@ -36,12 +35,15 @@ const MOMENTS = {
   "the result is applied": { AT: "log entry result" },
 } as const
 const ENDINGS = ["SIGKILL", "process.exit()", "Ctrl-C", "shutdown"] as const
+const KEYS = ["a KeyHolder", "a keychain that ends first"] as const
 
 interface Case {
   readonly cluster: "three voters" | "git"
   readonly build: "installed" | "bundled"
   readonly moment: keyof typeof MOMENTS
   readonly ending: (typeof ENDINGS)[number]
+  /** Where the key is, if not in a file. No other process can get it there after the ending. */
+  readonly key?: (typeof KEYS)[number]
 }
 
 const CASES = (["three voters", "git"] as const).flatMap((cluster) =>
@@ -51,9 +53,26 @@ const CASES = (["three voters", "git"] as const).flatMap((cluster) =>
       .flatMap((moment) => ENDINGS.map((ending): Case => ({ cluster, build, moment, ending }))),
   ),
 )
+const KEY_CASES = CASES.filter(({ cluster }) => cluster === "git").flatMap((one): Case[] => {
+  if (one.ending === "SIGKILL") return [{ ...one, key: "a KeyHolder" }]
+  return one.ending === "shutdown" ? [{ ...one, key: "a keychain that ends first" }] : []
+})
 const SAMPLE: readonly Case[] = [
   { cluster: "three voters", build: "bundled", moment: "the lock is applied", ending: "Ctrl-C" },
-  { cluster: "git", build: "installed", moment: "the lock is being pushed", ending: "SIGKILL" },
+  {
+    cluster: "git",
+    build: "installed",
+    moment: "the lock is being pushed",
+    ending: "SIGKILL",
+    key: "a KeyHolder",
+  },
+  {
+    cluster: "git",
+    build: "bundled",
+    moment: "the request is at the server",
+    ending: "shutdown",
+    key: "a keychain that ends first",
+  },
   { cluster: "git", build: "installed", moment: "the result is being pushed", ending: "shutdown" },
 ]
 
@@ -63,7 +82,8 @@ const TOKEN_MS = 30_000
 /** An application without signal handlers. It refreshes when its stdin says so. */
 const MAIN = `
   import { openSession } from "quorate"
-  const session = await openSession({ profile: process.env.QUORATE_PROFILE })
+  const key = process.env.HOLDS_KEY && { name: "app", seal: (key) => key, open: (key) => key }
+  const session = await openSession({ profile: process.env.QUORATE_PROFILE, key })
   process.stdin.once("data", () => session.getToken({ mode: "force" })).once("end", process.exit)
 `
 const ENTRY = `
@@ -124,16 +144,41 @@ async function devicesOf({ cluster }: Case, as: AuthorizationServer): Promise<De
   return { victim, repository, other }
 }
 
+/** Like the one in {@link MAIN}. */
+const HOLDER: KeyHolder = { name: "app", seal: async (key) => key, open: async (key) => key }
+
+/** Takes the key out of its file. @returns the program that acts as the keychain. */
+function moveKey(profile: string, to: (typeof KEYS)[number]): string {
+  const [key, keychain] = [readFileSync(join(profile, "key")), join(directory(), "keychain")]
+  const script = `#!/bin/sh\necho '{"Secret":"${key.toString("hex")}"}'\n`
+  writeFileSync(keychain, script, { mode: 0o700 })
+  const entry =
+    to === "a KeyHolder"
+      ? `${key.toString("base64")}\nheld:app\n`
+      : `${"0".repeat(32)}\nhelper:${keychain}\n`
+  writeFileSync(join(profile, "keychain"), entry, { mode: 0o600 })
+  rmSync(join(profile, "key"))
+  return keychain
+}
+
 /**
  * Starts the process that is ended. @returns when it is ready, with the function that refreshes.
  */
-async function startVictim({ build, ending, moment }: Case, profile: string) {
+async function startVictim({ build, ending, key, moment }: Case, profile: string) {
+  const keychain = key && moveKey(profile, key)
+  const holder = key === "a KeyHolder" ? HOLDER : undefined
   // A shutdown meets the background member, where there is one.
-  const isMember = build === "installed" && ending === "shutdown"
+  const isMember = build === "installed" && ending === "shutdown" && key === undefined
   const program = isMember
     ? [join(source, "node_modules/quorate/dist/lib/entry.cjs"), "run", "--until-stdin-ends"]
     : [build === "bundled" ? join(built, "bundle.mjs") : join(source, "main.mjs")]
-  const env = { ...process.env, ...MOMENTS[moment], ENDING: ending, QUORATE_PROFILE: profile }
+  const env = {
+    ...process.env,
+    ...MOMENTS[moment],
+    ENDING: ending,
+    HOLDS_KEY: holder?.name,
+    QUORATE_PROFILE: profile,
+  }
   const preload = ["--import", join(import.meta.dirname, "ending.mjs")]
   const child = spawn(process.execPath, [...preload, ...program], { detached: true, env })
   const exited = once(child, "exit")
@@ -143,7 +188,8 @@ async function startVictim({ build, ending, moment }: Case, profile: string) {
   onTestFinished(() => void child.kill("SIGKILL"))
   onTestFailed(() => void process.stderr.write(log))
   await expect.poll(() => log).toContain("became the primary process")
-  const client = await open({ profile })
+  const client = await open({ profile, key: holder })
+  if (keychain !== undefined) rmSync(keychain)
   // `ifClosed` is known once the election is over, so the next push is that of the lock.
   const settled = { quorum: true, ifClosed: expect.anything() }
   await expect.poll(() => client.status()).toMatchObject(settled)
@@ -192,11 +238,11 @@ async function endDuringRefresh(one: Case) {
   return { as, other, victim }
 }
 
-for (const one of CASES) {
-  const { build, cluster, ending, moment } = one
+for (const one of [...CASES, ...KEY_CASES]) {
+  const { build, cluster, ending, key = "a key file", moment } = one
   const tags = SAMPLE.some((sampled) => isDeepStrictEqual(sampled, one)) ? "long" : "full"
   test(
-    `with ${cluster}, ${build}: ${ending} when ${moment} blocks no other device`,
+    `with ${cluster} and ${key}, ${build}: ${ending} when ${moment} blocks no other device`,
     { tags },
     async () => {
       const { as, other, victim } = await endDuringRefresh(one)
@@ -234,9 +280,11 @@ async function endWithoutStorage(ending: Case["ending"]) {
   return { as, other, victim, restoreStorage: () => renameSync(away, repository) }
 }
 
-test("a committer that has given up on the storage tries again", { tags: "full" }, async () => {
+test("a committer that can't reach the storage tries again", { tags: "full" }, async () => {
   const { as, other, restoreStorage, victim } = await endWithoutStorage("SIGKILL")
-  expect(await waitUntilLockIsFree(join(victim, "host.lock"), 120_000)).toBe(true)
+  const client = await open({ profile: victim })
+  await expect.poll(() => client.status().storageWitness).toBe("not_found")
+  await client.close()
 
   restoreStorage()
 

@@ -9,9 +9,10 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { type QuorateError, retryableError } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { cliPrefixForProfile } from "#gateway/clients"
+import { endCommitter } from "#admin/committer"
 import { connectToPrimary } from "#admin/primary"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
-import { openProfileDirectory } from "#internal/io/machine/profile"
+import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
 import { endBackground, hasBackgroundProcess, startBackground } from "./background.ts"
 import { chosenDirectories } from "./files.ts"
 import { lastingCommand } from "./lasting-command.ts"
@@ -141,7 +142,9 @@ export async function whileStopped<T>(context: Context, work: () => Promise<T>):
   const { profile } = context
   const service = serviceState(profile).running
   if (service) stopService(profile)
-  else if (!(await endBackground(profile))) return work()
+  const wasRunning = service || (await endBackground(profile))
+  await endCommitter(profileDirectory(profile), context.signal)
+  if (!wasRunning) return work()
   await waitForPrimaryEnd(profile)
   try {
     return await work()

@@ -97,6 +97,10 @@ export class LocalFallbackRefresh {
     return this.#trouble
   }
 
+  get isRefreshing(): boolean {
+    return this.#isRefreshing
+  }
+
   /** When the next attempt may begin, on the monotonic clock. Null if it may begin now. */
   heldUntil(at: ClockReadings): number | null {
     const { notBeforeMs, latestMs } = this.#retry

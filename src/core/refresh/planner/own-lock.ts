@@ -137,6 +137,11 @@ export class OwnLock {
     return this.#number !== null && this.#phase.type === "working"
   }
 
+  /** True until the log has the outcome of the last request under this member's refresh lock. */
+  get isUnreported(): boolean {
+    return this.#number !== null && this.#phase.type !== "reported"
+  }
+
   /** Returns the next step for the current refresh lock. The caller performs it at once. */
   next(lock: LockWithGiveUpTime | null, context: OwnContext, at: ClockReadings): OwnStep {
     if (lock === null || lock.number !== this.#number) return null

@@ -78,6 +78,7 @@ export interface IpcServer {
  * @param ready IPC clients that come earlier wait for this promise. If it fails, this call fails
  *   too.
  * @param old is called for each IPC client of 0.1.0.
+ * @param admits is asked for each connection. If it returns false, the connection is closed.
  * @throws QuorateError `STORE_UNUSABLE` that names the path, if it can't listen there.
  */
 export async function serveProfile(
@@ -85,6 +86,7 @@ export async function serveProfile(
   coordinator: Coordinator,
   ready: Promise<void>,
   old: () => void,
+  admits: () => boolean = () => true,
 ): Promise<IpcServer> {
   // `ready` may fail before it is awaited below, which would otherwise count as an unhandled error.
   ready.catch(() => {})
@@ -92,7 +94,7 @@ export async function serveProfile(
   const server = createServer((socket) => {
     const gone = (): void => void socket.destroy()
     socket.on("error", gone)
-    ready.then(() => primary.connected(socket), gone)
+    ready.then(() => (admits() ? primary.connected(socket) : gone()), gone)
   })
   const name = await listenAsPrimary(server, directory)
   server.unref()

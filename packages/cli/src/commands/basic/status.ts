@@ -3,6 +3,7 @@
  * worth a new line.
  */
 
+import { hasCommitter } from "#admin/committer"
 import { openTickets } from "#admin/open-tickets"
 import { profileDirectory } from "#internal/io/machine/profile"
 import type { ClusterStatus, Session } from "#api/types"
@@ -53,7 +54,10 @@ export async function status(context: Context, options: StatusOptions): Promise<
     const tickets = store === undefined ? openTickets(profileDirectory(profile).path) : []
     const idle =
       runsOn || now.stage === "relogin" ? "" : `\n${output.prose(notRunningText(profile))}`
-    const text = statusBlock(now, context) + idle + warnings + programsText(profile, programs)
+    const committer =
+      store === undefined && hasCommitter(profile) ? `\n${output.prose(COMMITTER_RUNS)}` : ""
+    const text =
+      statusBlock(now, context) + idle + committer + warnings + programsText(profile, programs)
     output.answer(
       { ...statusJson(now), ...programsJson(programs), ...ticketsJson(tickets) },
       text + ticketsText(profile, tickets),
@@ -61,6 +65,8 @@ export async function status(context: Context, options: StatusOptions): Promise<
   })
 }
 
+const COMMITTER_RUNS =
+  "A background process (the committer) is finishing the refresh of a program that has ended. It exits within ten minutes. To stop it now: quorate down"
 const NOT_RUNNING =
   "quorate doesn't keep running on this device. Unless it runs on another device, tokens are only refreshed when a command needs one. To change that: quorate up"
 

@@ -13,6 +13,7 @@ import { adoptedPrograms } from "#gateway/programs"
 import { cliPrefixForProfile } from "#gateway/clients"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { loginsDirectory, openProfileDirectory } from "#internal/io/machine/profile"
+import { COMMITTER_FILES, endCommitter, hasCommitter } from "#admin/committer"
 import { TICKETS_FOLDER } from "#admin/open-tickets"
 import { BINDING_FILE, deleteStoreNote, hostLock, STANDBY_FOLDER } from "#admin/profile"
 import { onDisk } from "#plugin/inspect"
@@ -48,7 +49,7 @@ export async function reset(
 ): Promise<void> {
   const { output, profile } = context
   requireProfile(profile)
-  if ((await hasPrimary(profile)) && !hasLastingMember(profile))
+  if ((await hasPrimary(profile)) && !hasLastingMember(profile) && !hasCommitter(profile))
     throw retryableError(
       "HOST_BUSY",
       `a program uses ${profile}`,
@@ -210,7 +211,8 @@ export async function resetProfile(
 ): Promise<void> {
   await disableAutostart(profile)
   const directory = openProfileDirectory(profile)
-  // A committer may still be finishing a refresh.
+  await endCommitter(directory, signal)
+  // A committer of 0.9.0 or older can only be waited for.
   await waitUntilLockIsFree(directory.hostLock, REFRESHING_MS, signal)
   const host = hostLock(directory)
   try {
@@ -253,6 +255,7 @@ const PARTS = [
   STANDBY_FOLDER,
   "state.db",
   "refreshing",
+  ...COMMITTER_FILES,
   "courier.db",
   "gateway",
   TOKEN_FILE_NOTES_FOLDER,

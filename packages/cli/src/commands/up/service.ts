@@ -5,6 +5,7 @@
 
 import { existsSync } from "node:fs"
 
+import { endCommitter } from "#admin/committer"
 import { usageError } from "#base/errors"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
 import { profileDirectory } from "#internal/io/machine/profile"
@@ -49,21 +50,26 @@ const NPX =
 
 /** How long a service may take to end, in ms. launchd and Windows do not wait for that. */
 const SERVICE_ENDING_MS = 5_000
+const COMMITTER_ENDED =
+  "a refresh was still being finished here. If another device waits for it, run `quorate token` here"
 const STILL_USED =
   "quorate doesn't start by itself, but a process still uses the login here. `quorate doctor` names it."
 
 export async function uninstall({ output, profile, signal }: Context): Promise<void> {
   const removed = uninstallService(profile)
   const ended = await endBackground(profile, signal)
-  const { hostLock } = profileDirectory(profile)
+  const directory = profileDirectory(profile)
+  const hadCommitter = await endCommitter(directory, signal)
+  const { hostLock } = directory
   const isUsed =
     existsSync(hostLock) &&
     !(await waitUntilLockIsFree(hostLock, removed ? SERVICE_ENDING_MS : 0, signal))
   const stopped =
-    removed || ended
+    removed || ended || hadCommitter
       ? "quorate has stopped, and no longer starts by itself."
       : "quorate neither runs nor starts by itself."
   output.answer({ installed: false, removed }, isUsed ? STILL_USED : stopped)
+  if (hadCommitter && !isUsed) output.note(COMMITTER_ENDED)
 }
 
 export function status({ output, profile }: Context): void {

@@ -1,0 +1,111 @@
+/**
+ * The rules of the committer, a background member that stands in for an application which has ended
+ * in the middle of a refresh. It runs until the device owes the cluster nothing (`lock-watch.ts`).
+ * Its member does what it does after any restart: it commits the journal's response, reports that
+ * nothing was sent, or resends. `commit-kept.ts` supplies the I/O, and so does the simulator.
+ */
+
+import { pause } from "../../core/base/wait.ts"
+import type { Clock } from "../../core/ports/clock.ts"
+import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
+import { type CommitterLimits, OWED_RESEND_MS } from "../../core/ports/refresh-worker.ts"
+import type { RefreshPolicy } from "../../core/refresh/planner/refresh-policy.ts"
+
+export interface CommitterOptions {
+  readonly clock: Clock
+  /** The application's policy. Null if its release, 0.9.0 or older, hands none over. */
+  readonly policy: RefreshPolicy | null
+  /** Opens the profile, as its primary process or as an IPC client that may become that. */
+  readonly open: (role: CommitterRole) => Promise<CommitterMember>
+  /** True while the watchdog's marker exists, and no newer committer looks after it. */
+  readonly owes: () => boolean
+  /** True after SIGTERM, `quorate down` or `quorate reset`. */
+  readonly isEnding: () => boolean
+}
+
+/** How a committer differs from any other primary process. */
+export interface CommitterRole {
+  readonly policy: RefreshPolicy
+  readonly limits: CommitterLimits
+  /** Called when another process connects. If false, that one waits for the primary role. */
+  readonly admits: () => boolean
+}
+
+export interface CommitterMember {
+  readonly coordinator: Pick<Coordinator, "close" | "status" | "used">
+  /** The number of IPC clients. 0 unless the committer is the primary process. */
+  readonly clients: () => number
+}
+
+/** The longest life, in ms. It leaves the last resend a minute for its response and the commit. */
+export const COMMITTER_LIFE_MS: number = OWED_RESEND_MS + 60_000
+/** How long a committer may go on after it was told to end, in ms. */
+const COMMITTER_ENDING_MS = 10_000
+
+/** Sends least. Under it, a refresh in doubt asks for a login, so no caller may see its status. */
+const CAUTIOUS_POLICY: RefreshPolicy = { lastResort: "ask", fallback: "proof", idleLimitMs: 0 }
+/** The causes of a member that can commit nothing. */
+const STOPPED: readonly (string | null)[] = ["store_failed", "store_full", "outdated", "removed"]
+/**
+ * An IPC client gets the primary role after this time without a quorum, in ms. It was started
+ * later, so its SSH agent or proxy may work where those of the committer don't any more.
+ */
+const YIELD_AFTER_MS = 5_000
+/** How long that process has to take the role, in ms. */
+const YIELD_MS = 2_000
+/** The time between two looks is this share of the committer's age. Most end within seconds. */
+const LOOK = { share: 0.02, minMs: 50, maxMs: 500 }
+
+/** Resolves when the committer should exit. */
+export async function runCommitter(options: CommitterOptions): Promise<void> {
+  const { clock, isEnding, open, owes, policy } = options
+  const fromMs = clock.nowMs()
+  let endsAtMs = fromMs + COMMITTER_LIFE_MS
+  let member: CommitterMember | null = null
+  let hasRefusedCaller = false
+  const hasCaller = (): boolean => (member?.clients() ?? 0) > 0
+  const role: CommitterRole = {
+    policy: policy ?? CAUTIOUS_POLICY,
+    limits: {
+      sendsUntilMs: () => (policy === null || isEnding() ? -Infinity : fromMs + OWED_RESEND_MS),
+      mayStartRefresh: hasCaller,
+    },
+    admits: () => {
+      hasRefusedCaller = policy === null
+      return !hasRefusedCaller
+    },
+  }
+
+  function goesOn(): boolean {
+    if (isEnding()) endsAtMs = Math.min(endsAtMs, clock.nowMs() + COMMITTER_ENDING_MS)
+    return owes() && clock.nowMs() < endsAtMs
+  }
+
+  /** Resolves when the committer is done, or another process should be the primary. */
+  async function serve({ coordinator }: CommitterMember): Promise<void> {
+    for (let usefulAtMs = clock.nowMs(); goesOn();) {
+      const [status, nowMs] = [coordinator.status(), clock.nowMs()]
+      if (STOPPED.includes(status.cause)) endsAtMs = nowMs
+      if (status.quorum || !hasCaller()) usefulAtMs = nowMs
+      if (hasRefusedCaller || nowMs - usefulAtMs >= YIELD_AFTER_MS) return
+      // Only a login in use is resent. The call also lets the member notice changed limits.
+      if (policy !== null && holdsLockInDoubt(status)) coordinator.used()
+      await pause(clock, Math.min(Math.max((nowMs - fromMs) * LOOK.share, LOOK.minMs), LOOK.maxMs))
+    }
+  }
+
+  while (goesOn()) {
+    hasRefusedCaller = false
+    member = await open(role)
+    try {
+      await serve(member)
+    } finally {
+      await member.coordinator.close()
+    }
+    if (goesOn()) await pause(clock, YIELD_MS)
+  }
+}
+
+function holdsLockInDoubt({ holder, inDoubtSince, members }: ClusterStatus): boolean {
+  return inDoubtSince !== null && members.some(({ id, self }) => self && id === holder)
+}

@@ -1,0 +1,43 @@
+/**
+ * Finds out whether the way in which the application is packaged leaves it without a refresh worker
+ * or a committer. Its author would otherwise learn that only from a user's crash.
+ */
+
+import { join } from "node:path"
+
+import { warnOnce } from "../../io/http/warn-once.ts"
+import { isMacStore, siblingProgramArgument } from "../../io/machine/child-program.ts"
+import {
+  AS_REFRESH_WORKER,
+  dependsOnFuse,
+  refreshWorkerArguments,
+} from "../../member/refresh-worker/start-process.ts"
+
+const LOSES_LOGIN = "a crash during a refresh can lose the login"
+const BLOCKS = "after a crash during a refresh, other devices wait until it starts again"
+const CALL = 'Call runProgram() of "quorate/program" first in the main file'
+
+/** Returns what is missing, with its consequence and remedy. Null if nothing is. */
+export function packagingProblem(): string | null {
+  const worker = refreshWorkerArguments()
+  if (isMacStore()) return `The Mac App Store's sandbox forbids a refresh worker, so ${LOSES_LOGIN}`
+  if (worker === null) return `This executable has no refresh worker, so ${LOSES_LOGIN}. ${CALL}`
+  if (dependsOnFuse())
+    return `With Electron's runAsNode fuse off, as Forge packages it, this application has no refresh worker, so ${LOSES_LOGIN}. ${CALL}, which must be an ES module`
+  if (isAppImage()) return `An AppImage's files can vanish when it ends, so ${BLOCKS}`
+  if (worker.includes(AS_REFRESH_WORKER)) return null
+  return siblingProgramArgument(import.meta.url, "committer") === null
+    ? `This bundle has no committer, so ${BLOCKS}. ${CALL}. In an editor extension, keep quorate out of the bundle`
+    : null
+}
+
+export function warnAboutPackaging(): void {
+  const problem = packagingProblem()
+  if (problem !== null) warnOnce(`${problem}.`, "QUORATE_PACKAGING")
+}
+
+/** A program that was only started from an AppImage, such as a terminal, has the variable too. */
+function isAppImage(): boolean {
+  const { APPDIR, APPIMAGE } = process.env
+  return Boolean(APPIMAGE && APPDIR && process.execPath.startsWith(join(APPDIR, "/")))
+}
