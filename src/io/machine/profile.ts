@@ -2,11 +2,23 @@
  * The profile's directory: its default place, the names of its files, and the reasons to reject it.
  */
 
-import { existsSync, mkdirSync, realpathSync, type Stats, statfsSync, statSync } from "node:fs"
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  rmdirSync,
+  rmSync,
+  type Stats,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from "node:fs"
 import { dirname, isAbsolute, join, resolve } from "node:path"
 
 import { tryOrNull, errorCodeOrNull, QuorateError } from "../../core/base/errors.ts"
 import { removeGroupAccess } from "../files/close-to-group.ts"
+import { warnOnce } from "../http/warn-once.ts"
 import { permissionsHint } from "./disk-modes.ts"
 import { networkFileSystem } from "./file-system.ts"
 import { homeDirectory, requireHomeDirectory } from "./home.ts"
@@ -25,6 +37,17 @@ export const MOVING_LOGIN_FILE = ".moving"
  * encrypted.
  */
 export const RELEASED_LOGIN_FILE = ".move.released"
+/** Begins the name of each encrypted record of a moving login. */
+export const MOVE_PREFIX = ".move."
+
+/** Returns the names of the files that hold a moving login, in the folder of the gateway's clients. */
+export function moveRecordsIn(clients: string): readonly string[] {
+  const names = tryOrNull(() => readdirSync(clients)) ?? []
+  return names.filter(
+    (name) =>
+      name === MOVING_LOGIN_FILE || (name.startsWith(MOVE_PREFIX) && !name.endsWith(".new")),
+  )
+}
 
 /** The files of one profile. None of them has to exist. */
 export interface ProfileDirectory {
@@ -127,7 +150,7 @@ export function canonicalWindowsPath(path: string): string {
 }
 
 /**
- * Makes the directory if it is missing (mode 0700), and names its files.
+ * Makes the directory if it is missing (mode 0700, ignored by git), and names its files.
  *
  * @throws QuorateError `STORE_UNUSABLE` if this isn't a directory, belongs to another user, is open
  *   to others, or is also on other machines. The error names the directory and the fix.
@@ -171,7 +194,27 @@ export function openProfileDirectory(path: string): ProfileDirectory {
     const shared = sharedFolder(real)
     if (shared !== null) throw sharedFolderError(real, shared)
   }
+  warnOfSnapRevision(real)
   return directory
+}
+
+/**
+ * snapd copies this folder at each update, and `snap revert` brings back its old tokens. So the
+ * profile rightly counts as restored after every update.
+ */
+function warnOfSnapRevision(path: string): void {
+  const revision = process.env["SNAP_USER_DATA"]
+  if (!revision || !isInside(path, tryOrNull(() => realpathSync(revision)) ?? revision)) return
+  const message = `the profile ${path} is in a folder that each update of the snap copies, which stops the login. Put it under SNAP_USER_COMMON`
+  warnOnce(message, "QUORATE_SNAP_REVISION")
+}
+
+const IGNORE_FILE = ".gitignore"
+
+/** Removes the directory of a profile whose files are deleted. @throws if other files are left. */
+export function removeProfileDirectory(path: string): void {
+  if (readdirSync(path).join() === IGNORE_FILE) rmSync(join(path, IGNORE_FILE))
+  rmdirSync(path)
 }
 
 /**
@@ -187,11 +230,15 @@ function makeDirectory(path: string): void {
       if (!existsSync(missing)) throw error
       continue
     }
+    if (missing !== path) continue
     // On Windows the mode has no effect, but in the user's own folder the new directory is closed
     // already. If closing it fails, the profile still works, and `quorate doctor` reports who can
     // read it.
     const isOpen = isWindows() && !isInside(path, homeDirectory() ?? "")
-    if (missing === path && isOpen) restrictFolderToOwner(path)
+    if (isOpen) restrictFolderToOwner(path)
+    // The key may lie beside the data, so `git add .` would publish the login. If the disk is full,
+    // the store reports that.
+    tryOrNull(() => writeFileSync(join(path, IGNORE_FILE), "*\n", { mode: 0o600 }))
   }
 }
 

@@ -33,7 +33,7 @@ test.runIf(isPosix)(
     const key = await createKey(directory, { key: `helper:${helper}` })
 
     expect(await readKey(directory)).toEqual(Buffer.from(key))
-    expect(readdirSync(directory.path)).toEqual(["keychain"])
+    expect(readdirSync(directory.path).toSorted()).toEqual([".gitignore", "keychain"])
   },
 )
 
@@ -66,7 +66,7 @@ test.runIf(isPosix)(
     await vi.waitFor(() =>
       expect(() => process.kill(Number(readFileSync(pid, "utf8")), 0)).toThrow("ESRCH"),
     )
-    expect(readdirSync(directory.path)).toEqual([])
+    expect(readdirSync(directory.path)).toEqual([".gitignore"])
   },
 )
 
@@ -100,6 +100,6 @@ test.runIf(isPosix).each([
 
     await expect(refused).rejects.toMatchObject({ code, message: expect.stringMatching(why) })
     await expect(refused).rejects.toThrow(helper)
-    expect(readdirSync(directory.path)).toEqual([])
+    expect(readdirSync(directory.path)).toEqual([".gitignore"])
   },
 )

@@ -1,6 +1,7 @@
 // The profile's directory, and the reasons for rejecting it (exit code 5): another owner, an open
 // mode, or a network file system.
 
+import { execFileSync } from "node:child_process"
 import { chmodSync, mkdirSync, realpathSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import os from "node:os"
 import { dirname, join, normalize, resolve } from "node:path"
@@ -234,3 +235,28 @@ test.runIf(isPosix)(
     expect(modes).toEqual([0o700, 0o600, 0o600, 0o600])
   },
 )
+
+test.runIf(isPosix)("git ignores a new profile, and nothing beside it", () => {
+  const cwd = testDirectory()
+  const git = (...args: readonly string[]) => execFileSync("git", args, { cwd, encoding: "utf8" })
+  git("init", "--quiet")
+  writeFileSync(openProfileDirectory(join(cwd, "data", "login")).keyFile, "secret")
+  writeFileSync(join(cwd, "data", "notes"), "")
+
+  git("add", ".")
+
+  expect(git("ls-files")).toBe("data/notes\n")
+})
+
+test.runIf(isPosix)("only a profile in a snap's revision folder gets a warning", () => {
+  const snap = testDirectory()
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  onTestFinished(() => warn.mockRestore())
+  setVariables({ SNAP_USER_DATA: join(snap, "41") })
+
+  openProfileDirectory(join(snap, "common", "login"))
+  expect(warn).not.toHaveBeenCalled()
+  openProfileDirectory(join(snap, "41", ".config", "login"))
+
+  expect(warn.mock.calls[0]?.[0]).toContain("SNAP_USER_COMMON")
+})

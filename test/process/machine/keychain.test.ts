@@ -83,7 +83,7 @@ test(
     })
 
     expect(performance.now() - startedAtMs).toBeGreaterThan(3_000)
-    expect(readdirSync(one.profile)).toEqual(["host.lock"])
+    expect(readdirSync(one.profile).toSorted()).toEqual([".gitignore", "host.lock"])
   },
 )
 

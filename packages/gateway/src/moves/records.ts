@@ -10,10 +10,14 @@ import { hash } from "node:crypto"
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
-import { tryOrNull } from "#base/errors"
 import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import { writeDurably } from "#files/change-file"
-import { MOVING_LOGIN_FILE, profileDirectory } from "#internal/io/machine/profile"
+import {
+  MOVE_PREFIX,
+  moveRecordsIn,
+  MOVING_LOGIN_FILE,
+  profileDirectory,
+} from "#internal/io/machine/profile"
 import type { MovingLogin } from "#plugin/handover"
 import { type AtRestCipher, openKey } from "#plugin/profile-key"
 import type { Edit } from "../program-file.ts"
@@ -37,18 +41,9 @@ export interface Move extends Omit<MovingLogin, "tokens"> {
   readonly texts?: readonly [before: string, after: string]
 }
 
-const PREFIX = ".move."
-
 /** True while a login is on its way. Costs one look into the folder. */
 export function hasMoves(clients: string): boolean {
-  return recordsIn(clients).length > 0
-}
-
-function recordsIn(clients: string): readonly string[] {
-  const names = tryOrNull(() => readdirSync(clients)) ?? []
-  return names.filter(
-    (name) => name === MOVING_LOGIN_FILE || (name.startsWith(PREFIX) && !name.endsWith(".new")),
-  )
+  return moveRecordsIn(clients).length > 0
 }
 
 export class MoveRecords {
@@ -70,7 +65,7 @@ export class MoveRecords {
 
   /** Returns the records with their names. */
   all(): readonly (readonly [name: string, move: Move])[] {
-    return recordsIn(this.#clients).flatMap((name) => {
+    return moveRecordsIn(this.#clients).flatMap((name) => {
       const move = this.#read(name)
       if (move !== null) return [[name, move] as const]
       // This record is incomplete, because 0.3.0 was killed while it wrote the record. It hadn't
@@ -112,5 +107,5 @@ export class MoveRecords {
 
 /** The name of the record for a program's file. */
 export function recordName(file: string): string {
-  return PREFIX + hash("sha256", file, "hex").slice(0, 16)
+  return MOVE_PREFIX + hash("sha256", file, "hex").slice(0, 16)
 }

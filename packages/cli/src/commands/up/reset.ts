@@ -12,8 +12,12 @@ import { shellWord } from "#base/typed"
 import { adoptedPrograms } from "#gateway/programs"
 import { cliPrefixForProfile } from "#gateway/clients"
 import { waitUntilLockIsFree } from "#internal/io/machine/lock"
-import { loginsDirectory, openProfileDirectory } from "#internal/io/machine/profile"
 import { COMMITTER_FILES, endCommitter, hasCommitter } from "#admin/committer"
+import {
+  loginsDirectory,
+  openProfileDirectory,
+  removeProfileDirectory,
+} from "#internal/io/machine/profile"
 import { TICKETS_FOLDER } from "#admin/open-tickets"
 import { BINDING_FILE, deleteStoreNote, hostLock, STANDBY_FOLDER } from "#admin/profile"
 import { onDisk } from "#plugin/inspect"
@@ -238,7 +242,7 @@ export async function resetProfile(
   }
   for (const lock of [directory.hostLock, directory.courierLock]) rmSync(lock, { force: true })
   try {
-    rmdirSync(directory.path)
+    removeProfileDirectory(directory.path)
     // The folder of all named logins is deleted with the last of them.
     if (dirname(directory.path) === loginsDirectory()) rmdirSync(loginsDirectory())
   } catch {
