@@ -97,7 +97,7 @@ export function buildCommandParser(
   writeHelp: (text: string) => void,
   isShort: boolean = false,
 ): Command {
-  const program = new Command("quorate")
+  const program = new Command("quorate").hook("preAction", (_, action) => trimUrls(action))
   let command = ""
   const context = (): Context => {
     const options = program.opts<StoreChoice>()
@@ -204,4 +204,18 @@ function profileOf(options: StoreChoice): string {
   const path = options.profile ?? (environment === "" ? defaultProfileDirectory() : environment)
   if (path === "") throw cliUsageError("--profile must be the path of a directory")
   return resolveUserPath(path)
+}
+
+/** A URL that is pasted between quotes often brings a space or a line break along. */
+function trimUrls(command: Command): void {
+  for (const option of command.options.filter(({ flags }) => flags.endsWith("<url>"))) {
+    const value: unknown = command.getOptionValue(option.attributeName())
+    if (typeof value === "string" && value !== value.trim())
+      command.setOptionValueWithSource(option.attributeName(), value.trim(), "cli")
+  }
+  command.processedArgs = command.processedArgs.map((value: unknown, at) =>
+    typeof value === "string" && command.registeredArguments[at]?.name() === "url"
+      ? value.trim()
+      : value,
+  )
 }

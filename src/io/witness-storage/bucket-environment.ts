@@ -5,7 +5,7 @@ import type { BucketKeys } from "../../core/ports/witness-storage.ts"
 
 /** Returns the argument of the command `witness-storage`. The member has another environment. */
 export function witnessRequest(
-  url: string,
+  pasted: string,
   given?: BucketKeys,
 ): { url: string; keys?: BucketKeys } {
   // An IPC client hasn't checked its options.
@@ -14,6 +14,7 @@ export function witnessRequest(
       "INVALID_OPTIONS",
       "cluster.witnessKeys: must be printable ASCII without spaces",
     )
+  const url = pasted.trim()
   const keys = isBucket(url) ? (given ?? environmentKeys()) : null
   return { url: withEnvironment(url), ...(keys && { keys }) }
 }

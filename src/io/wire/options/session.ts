@@ -244,7 +244,7 @@ const options = z.strictObject({
       members: path.optional(),
       relay: z.boolean().optional(),
       mdns: z.boolean().optional(),
-      witnessStorage: z.string().refine(isWitnessUrl, WITNESS_URL_RULE).optional(),
+      witnessStorage: z.string().trim().refine(isWitnessUrl, WITNESS_URL_RULE).optional(),
       witnessKeys: z
         .strictObject({
           accessKeyId: keyText,
