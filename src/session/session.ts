@@ -13,6 +13,7 @@ import { advise, advisesStandbyLogin, afterWaiting } from "../core/status/advice
 import { needsLoginFirst } from "../core/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
 import type { TakeOverPreview } from "../core/status/takeover-risk.ts"
+import type { OwnTexts } from "../core/status/texts.ts"
 import type {
   CommandReturnValue,
   CommandArgument,
@@ -44,6 +45,7 @@ import {
 import type { KnownProvider } from "./profile/inspect.ts"
 import { removeAbsent } from "./devices/remove-absent.ts"
 import { membersWithUnknownInviter, removeInvited } from "./devices/remove-invited.ts"
+import { setupResult } from "./devices/setup-result.ts"
 import { SharedCalls } from "./shared-calls.ts"
 import type { StandbySwitch } from "./standby/coordinator.ts"
 import { loginRequired } from "./tokens/token-errors.ts"
@@ -365,10 +367,13 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       await invitation.withdraw()
       throw sessionClosed()
     }
-    return { ...invitation, completed: () => keepAliveDuring(this.#completed(invitation)) }
+    return {
+      ...invitation,
+      completed: (texts) => keepAliveDuring(this.#completed(invitation, texts)),
+    }
   }
 
-  async #completed({ ended }: ServedInvitation): Promise<InvitationEnd> {
+  async #completed({ ended }: ServedInvitation, texts?: OwnTexts): Promise<InvitationEnd> {
     const end = await ended
     if (end.type !== "joined") return end
     const { signal } = this.#closing
@@ -376,7 +381,13 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       .then(() => waitForFirstVotes(this, signal))
       // The waits fail only if the session is closed.
       .catch(() => {})
-    return end
+    if (signal.aborted) return end
+    return setupResult(
+      this.status(),
+      end.joiner,
+      this.#parts.refreshesWithoutQuorum?.() === true,
+      texts,
+    )
   }
 
   async leaveTicket(expiresInMs: number): Promise<string | null> {
@@ -424,6 +435,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const invited = await keepAliveDuring(
       removeInvited(coordinator, id, { ...options, holderIsGone }),
     )
+    // The device that replaces a voter works alone only once it has the vote.
+    if (known?.role === "voter" && known.capability === "full" && !compromised)
+      await waitForFirstVotes(coordinator, this.#closing.signal).catch(() => {})
     const unclear = compromised ? membersWithUnknownInviter(coordinator.status(), options.keep) : []
     return {
       revoked,

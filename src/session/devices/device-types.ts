@@ -1,6 +1,8 @@
 /** The types for adding and removing devices: invitations, joining, removal and recovery. */
 
 import type { Capability } from "../../core/refresh/types.ts"
+import type { StageDescription } from "../../core/status/describe.ts"
+import type { OwnTexts } from "../../core/status/texts.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
 import type { JoinRefusal } from "../../io/wire/pairing.ts"
 
@@ -30,7 +32,14 @@ export type PairingAttempt =
   | { readonly type: "wrong-code" }
 
 export type InvitationEnd =
-  | { readonly type: "joined"; readonly joiner: Joiner }
+  | {
+      readonly type: "joined"
+      readonly joiner: Joiner
+      /** From `completed()`: whether the new device gets tokens while the others are off. */
+      readonly worksAlone?: boolean
+      /** From `completed()`: what is left to do, as the new device shows it. */
+      readonly advice?: StageDescription["advice"]
+    }
   | { readonly type: "declined"; readonly joiner: Joiner }
   | { readonly type: "expired" }
   | { readonly type: "withdrawn" }
@@ -87,7 +96,7 @@ export interface InviteOptions {
 }
 
 export interface JoinClusterOptions {
-  /** The directory of a profile that is new, was never used, or has left its cluster. */
+  /** The directory of a profile that has no login and no other device, or has left its cluster. */
   readonly profile: string
   /** The ticket or code that `invite` returned on the other device. */
   readonly ticket: string
@@ -142,8 +151,12 @@ export interface OpenInvitation {
    * Waits for `ended`, and then up to 10 s until the new device has opened its session and received
    * the login. With a storage witness, it then waits up to 30 s until all three vote. Await this
    * before `close()`, because the new device may need this member for both.
+   *
+   * The result's `worksAlone` and `advice` say whether the setup has reached its goal. They assume
+   * that the new device can use the storage; only its own status shows if it can't. `texts` are as
+   * for `describeStage`.
    */
-  completed(): Promise<InvitationEnd>
+  completed(texts?: OwnTexts): Promise<InvitationEnd>
   /** Withdraws the invitation, so that no device can join with it. */
   withdraw(): Promise<void>
 }

@@ -3,12 +3,18 @@
  * has done its own work by then, so a failure here doesn't fail it.
  */
 
-import { isQuorateError, type QuorateError } from "#base/errors"
-import { advise, advisesStandbyLogin } from "#admin/advice"
+import { isQuorateError, type QuorateError, quote } from "#base/errors"
+import { advise, advisesStandbyLogin, whenAlone } from "#admin/advice"
 import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
 import { answered, canAsk, confirmed } from "../../terminal/confirm.ts"
 import { precautionLines } from "../../terminal/next-steps.ts"
+import {
+  FIND_DEVICES_MS,
+  readFullyLoadedStatus,
+  waitForClusterState,
+  withSession,
+} from "../../with-session.ts"
 import { explainStandby, type LogInStandby, STANDBY_CREATED } from "../login/standby.ts"
 import { setUpWitness } from "./witness.ts"
 
@@ -43,8 +49,39 @@ export async function askForFallback(
   logIn: LogInStandby,
   setUpThere?: SetUpThere,
 ): Promise<boolean> {
+  if (!(await askToRemoveReplaced(context, status)))
+    return askForSetup(context, status, logIn, setUpThere)
+  const after = await readFullyLoadedStatus(context, FIND_DEVICES_MS)
+  await askForSetup(context, after.status, logIn, setUpThere)
+  return true
+}
+
+/** An earlier installation of this device keeps its vote. @returns false if there was no question. */
+async function askToRemoveReplaced(context: Context, status: ClusterStatus): Promise<boolean> {
+  const replaced = whenAlone(status).precautions.find((one) => one.type === "remove-replaced")
+  if (replaced === undefined || !canAsk(context.output) || !status.quorum) return false
+  for (const { id, name } of status.members.filter((one) => replaced.ids.includes(one.id))) {
+    const question = `This login still lists ${quote(name)}, which is off. If this device replaces it, as after a reinstall, it should go. Remove it?`
+    if (!(await confirmed(question, context.signal))) continue
+    await attempt(context, () =>
+      withSession(context, async (session) => {
+        await waitForClusterState(session, context.signal, FIND_DEVICES_MS)
+        await session.removeMember(id)
+        return [`removed ${quote(name)}`]
+      }),
+    )
+  }
+  return true
+}
+
+async function askForSetup(
+  context: Context,
+  status: ClusterStatus,
+  logIn: LogInStandby,
+  setUpThere?: SetUpThere,
+): Promise<boolean> {
   const advice = advise(status)
-  const [first] = advice.precautions
+  const first = advice.precautions.find(({ type }) => type !== "remove-replaced")
   const lacksUrl = first?.type === "fix-storage" && first.problem === "not_configured"
   if (!canAsk(context.output) || !(lacksUrl || first?.type === "add-fallback")) return false
   // The setup of a storage witness needs the other device.
