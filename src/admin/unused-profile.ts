@@ -10,11 +10,11 @@ import type { ProfileDirectory } from "../io/machine/profile.ts"
 import type { AtRestCipher } from "../core/ports/crypto.ts"
 import { sqliteStorage, sqliteView } from "../io/storage/sqlite.ts"
 import type { SessionSettings } from "../io/wire/options/session.ts"
-import { isUntouched } from "../session/profile/joinable.ts"
+import { isInUse, isUntouched } from "../session/profile/joinable.ts"
 import { type Profile, setUp } from "../session/profile/profile.ts"
 import { openKey, readRecord } from "../session/profile/settings.ts"
 
-export { isUntouched }
+export { isInUse, isUntouched }
 
 /**
  * Founds the profile's cluster again. The profile keeps its keys, and also its name and addresses

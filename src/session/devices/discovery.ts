@@ -9,7 +9,7 @@ import { createHmac } from "node:crypto"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { atRest } from "../../io/crypto/at-rest.ts"
-import { isLoopbackAddress } from "../../io/crypto/ticket.ts"
+import { isLoopbackAddress, type Ticket } from "../../io/crypto/ticket.ts"
 import { type Rendezvous, rendezvous } from "../../io/machine/local-addresses.ts"
 import type { MdnsResponder } from "../../io/network/mdns.ts"
 import type { ReportedAddresses, PeerAddressesOptions } from "../../io/network/peer-addresses.ts"
@@ -124,6 +124,21 @@ export function discovery(options: DiscoveryOptions): Discovery {
       }
     },
   }
+}
+
+/**
+ * Returns the addresses of the device that made the ticket. The ticket has the device's current IP
+ * addresses or names, but its ports are open only for the ticket. The device keeps its own port
+ * when it moves, so the ports come from what this member knows.
+ */
+export function inviterAddresses(
+  { addresses, inviter }: Ticket,
+  known: string | null,
+): readonly string[] {
+  const reported: ReportedAddresses = JSON.parse(known ?? "{}")
+  const ports = new Set((reported[inviter] ?? []).map((address) => address.split("/").at(-1)))
+  const hosts = addresses.filter((address) => !isLoopbackAddress(address))
+  return hosts.flatMap((address) => [...ports].map((port) => address.replace(/\d+$/, port ?? "")))
 }
 
 const nonEmptyLines = (text: string): readonly string[] =>

@@ -21,9 +21,10 @@ import type { Applicant } from "../../io/wire/pairing.ts"
 import { checkProfileOption } from "../check-options.ts"
 import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
 import { loadNetworkCode } from "../process/load-network.ts"
-import { isInUse } from "../profile/joinable.ts"
+import { isInUse, refuseIfInUse } from "../profile/joinable.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { JoinClusterOptions, Joined } from "../types.ts"
+import { confirmMembership } from "./confirm-membership.ts"
 import { prepareJoin } from "./prepare-join.ts"
 
 /** This process's attempt for each profile. */
@@ -49,8 +50,9 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
  */
 export async function joinIfNeeded(options: JoinClusterOptions): Promise<Joined | null> {
   if (!hasCluster(options)) return joinCluster(options)
-  const isJoinable = !isInUse(profileDirectory(options.profile))
-  if (!isJoinable || !mayBeUsable(options.ticket) || hasJoinedWith(options)) return null
+  if (!mayBeUsable(options.ticket) || hasJoinedWith(options)) return null
+  // A code doesn't say when it expires, so an old one would make each start wait for the others.
+  if (looksLikeCode(options.ticket) && isInUse(profileDirectory(options.profile))) return null
   try {
     return await joinCluster(options)
   } catch (error) {
@@ -86,6 +88,10 @@ async function join(options: JoinClusterOptions): Promise<Joined> {
   const direct = isCode ? null : parseTicket(given)
   // If the inviter dials this device, its members will do the same later, at the same port.
   const listen = profile.listen ?? listenFor(direct?.listen)
+  if (hasCluster(options)) {
+    if (mayBeUsable(given) && !hasJoinedWith(options)) await confirmMembership(options, direct)
+    refuseIfInUse(profileDirectory(resolve(options.profile)))
+  }
   // Only now, because applications pass their ticket at every start.
   await loadNetworkCode()
   const { fetchTicketForCode } = await awaitLazyImport(import("./short-code.ts"))

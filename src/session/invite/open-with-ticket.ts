@@ -5,12 +5,12 @@ import { setTimeout as pause } from "node:timers/promises"
 import { isQuorateError } from "../../core/base/errors.ts"
 import { looksLikeCode } from "../../io/crypto/short-code.ts"
 import { parseTicket } from "../../io/crypto/ticket.ts"
-import { openProfileDirectory } from "../../io/machine/profile.ts"
+import { profileDirectory } from "../../io/machine/profile.ts"
 import { parseSessionOptions } from "../../io/wire/options/session.ts"
 import { parseOriginsOption } from "../check-options.ts"
 import { openSession } from "../process/open-profile.ts"
 import { isInClusterOf } from "../profile/inspect.ts"
-import { hasLeft } from "../profile/joinable.ts"
+import { hasLeft, wasUsed } from "../profile/joinable.ts"
 import type { ClusterStatus, JoinClusterOptions, Session, SessionOptions } from "../types.ts"
 import { CATCHING_UP_MS, isReady, waitUntil } from "../status/wait-for-status.ts"
 import { waitForFirstVotes } from "../devices/witness-setup.ts"
@@ -56,7 +56,10 @@ async function joinUnlessMember(options: JoinClusterOptions): Promise<boolean> {
       return true
     } catch (error) {
       const code = isQuorateError(error) ? error.code : null
-      if (code === "ALREADY_INITIALIZED" && isOfOwnCluster(options)) break
+      // A logged-out only device may join, so its ticket was tried.
+      const isRefused =
+        code === "ALREADY_INITIALIZED" || code === "BAD_TICKET" || code === "HOST_BUSY"
+      if (isRefused && isOfOwnCluster(options)) break
       if (code !== "HOST_BUSY" || performance.now() > endsAtMs) throw error
     }
     await pause(RETRY_MS)
@@ -69,7 +72,7 @@ async function joinUnlessMember(options: JoinClusterOptions): Promise<boolean> {
 function isOfOwnCluster(options: JoinClusterOptions): boolean {
   const { profile, ticket } = options
   if (hasJoinedWith(options)) return true
-  const directory = openProfileDirectory(profile)
-  if (looksLikeCode(ticket) || hasLeft(directory)) return false
+  const directory = profileDirectory(profile)
+  if (looksLikeCode(ticket) || !wasUsed(directory) || hasLeft(directory)) return false
   return isInClusterOf(parseTicket(ticket).inviter, directory)
 }

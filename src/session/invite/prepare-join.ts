@@ -17,7 +17,13 @@ import type { BlobName } from "../../core/ports/storage.ts"
 import { type SqliteStorage, sqliteStorage } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
-import { hasLeft, refuseIfInUse, refuseIfPending } from "../profile/joinable.ts"
+import {
+  forgetResponses,
+  hasLeft,
+  refuseIfInUse,
+  refuseIfNeeded,
+  wasUsed,
+} from "../profile/joinable.ts"
 import {
   hostLock,
   loadOrCreateIdentity,
@@ -96,9 +102,9 @@ export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array)
     // Another process may have logged in before this one got the lock.
     refuseIfInUse(directory)
     const sealed = await openOrCreateKey(directory, settings)
-    refuseIfPending(directory, sealed)
-    // The old keys of a removed member may be stolen, or in use on a copy of this disk.
-    const identityBlob = hasLeft(directory) ? "next-identity" : "identity"
+    await refuseIfNeeded(directory, sealed)
+    // The old keys may be stolen, or in use on a copy of this disk.
+    const identityBlob = hasLeft(directory) || wasUsed(directory) ? "next-identity" : "identity"
     const storage = sqliteStorage(directory.stateDb)
     try {
       const identity = loadOrCreateIdentity(storage, sealed, identityBlob)
@@ -175,5 +181,7 @@ function writeProfile(
   if (ticketHash !== undefined) blobs.set("ticket", ticketHash)
   // A member that has left never uses its standby login again, but the old epoch would stay.
   deleteStandbyFiles(directory.path)
+  // This also deletes the record of a logout, which would end the new cluster's login.
   storage.startOver(blobs)
+  forgetResponses(directory)
 }

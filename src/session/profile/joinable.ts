@@ -6,24 +6,29 @@
 import { existsSync } from "node:fs"
 
 import { QuorateError, tryOrNull } from "../../core/base/errors.ts"
+import { awaitLazyImport } from "../../core/base/late.ts"
 import { classify } from "../../core/oauth/answers/outcome.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
-import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { AttemptKey, LogEntry } from "../../core/refresh/types.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { machineLock } from "../../io/machine/lock.ts"
-import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import { moveRecordsIn, type ProfileDirectory } from "../../io/machine/profile.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
+import { decodeAdmission } from "../../io/wire/admission.ts"
 import { decodeExchange } from "../../io/wire/exchange.ts"
 import { readMark } from "../../member/membership/mark.ts"
 import { responseEncryptionContext } from "../../member/refresh-worker/send-request.ts"
-import { savedLog } from "./inspect.ts"
+import { StandbyFiles } from "../standby/files.ts"
+import { newestPair, onDisk, savedLog } from "./inspect.ts"
 import { type Profile, savedProfile } from "./profile.ts"
 import { hasRecord } from "./settings.ts"
 
 /** Entries that a member writes by itself before its first login. */
 const HARMLESS: readonly LogEntry["type"][] = ["provider", "keys", "level"]
+/** Entries that say whether the login works. */
+const OUTCOMES: ReadonlySet<LogEntry["type"] | undefined> = new Set(["login", "result", "report"])
 
 /**
  * True if the cluster contains nothing but settings: there was no login, and no device has joined.
@@ -50,34 +55,110 @@ export function hasLeft({ stateDb }: ProfileDirectory): boolean {
   return readMark(sqliteView(stateDb)).type === "removed"
 }
 
-/** True if the profile is a member of a cluster that has more than settings. */
+/**
+ * True if no other device belongs to the cluster. A removed one leaves the Raft configuration only
+ * after its removal is committed, so an entry that may still be dropped doesn't count.
+ */
+export function isOnlyDevice(directory: ProfileDirectory): boolean {
+  const view = sqliteView(directory.stateDb)
+  const persisted = view.load()
+  if (persisted === null || existsSync(directory.membersFile)) return false
+  const { config } =
+    persisted.entries.findLast((entry) => entry.type === "config") ?? persisted.snapshot
+  // A device that has just joined isn't in its own log yet.
+  const admission = view.readBlob("admission")
+  const self = admission === null ? [] : [decodeAdmission(admission).member]
+  const ids = [...self, ...config.voters, ...config.learners, ...onDisk(directory).members]
+  const keys = new Set(ids.filter((id) => !isStorageWitness(id)).map(publicKeyFromMemberId))
+  return keys.size === 1 && config.voters.length > 0 && readMark(view).type !== "log-lost"
+}
+
+/**
+ * True if the profile has other devices, or a login that may work. It needs no key, so it can miss
+ * a login. {@link refuseIfNeeded} doesn't.
+ */
 export function isInUse(directory: ProfileDirectory): boolean {
-  return hasRecord(directory) && !hasLeft(directory) && !isUntouched(directory)
+  if (!wasUsed(directory) || hasLeft(directory)) return false
+  return !isOnlyDevice(directory) || !seemsEnded(directory)
+}
+
+/** True if the profile has had a login or another device. */
+export function wasUsed(directory: ProfileDirectory): boolean {
+  return hasRecord(directory) && !isUntouched(directory)
+}
+
+function seemsEnded(directory: ProfileDirectory): boolean {
+  const log = savedLog(directory)
+  if (newestPair(log) === null) return true
+  const last = log.entries.findLast((entry) => OUTCOMES.has(entry?.type))
+  if (last === undefined) return log.state?.dead != null
+  return last?.type === "report" && last.report.type === "rejected"
 }
 
 /** @throws QuorateError `ALREADY_INITIALIZED`. */
 export function refuseIfInUse(directory: ProfileDirectory): void {
   if (!isInUse(directory)) return
+  if (isOnlyDevice(directory)) throw hasOwnLogin(directory)
   const message = `${directory.path} already belongs to a cluster`
   throw new QuorateError("ALREADY_INITIALIZED", "usage", message, {
-    hint: "choose another `profile`; nothing was changed",
+    hint: "call `leave()` first, or choose another `profile`; nothing was changed",
     problem: "has_login",
   })
 }
 
+/** Many servers revoke all of a user's tokens for a client together (RFC 7009 section 2.1). */
+function hasOwnLogin({ path }: ProfileDirectory): QuorateError {
+  return new QuorateError("ALREADY_INITIALIZED", "usage", `${path} has a login of its own`, {
+    hint: "call `logout({ revoke: false })` first, because a revocation can also end the login that it joins; nothing was changed",
+    problem: "has_own_login",
+  })
+}
+
 /** @throws QuorateError `ALREADY_INITIALIZED` if the profile's old login still needs it. */
-export function refuseIfPending(directory: ProfileDirectory, key: AtRestCipher): void {
+export async function refuseIfNeeded(
+  directory: ProfileDirectory,
+  key: AtRestCipher,
+): Promise<void> {
   const profile = savedProfile(directory, key)
-  const pending = profile && pendingWork(profile)
+  if (profile === null) return
+  if (wasUsed(directory) && !hasLeft(directory) && (await hasLogin(profile)))
+    throw hasOwnLogin(directory)
+  const pending = pendingWork(profile)
   if (pending === null) return
   throw new QuorateError("ALREADY_INITIALIZED", "usage", `${directory.path} still has ${pending}`, {
-    hint: "keep it for its old login, and choose another `profile`; nothing was changed",
+    hint: "open it so that it can finish that, or choose another `profile`; nothing was changed",
     problem: "old_login_pending",
   })
 }
 
+/** Applies the log, because a logout or a rejection in it may have had no effect. */
+async function hasLogin({ atRest, directory }: Profile): Promise<boolean> {
+  const standby = new StandbyFiles(directory.path, atRest).readBinding()
+  if (standby?.id != null && standby.isLoggedOut !== true) return true
+  const { readLoginOf } = await awaitLazyImport(import("../standby/standby-profiles.ts"))
+  const login = await readLoginOf(directory, atRest, null)
+  if (login === null) return newestPair(savedLog(directory)) !== null
+  return login.isLoggedOut !== true && !login.isRejected
+}
+
+/**
+ * Deletes the journal's responses, which {@link refuseIfNeeded} has found harmless. New keys can't
+ * decrypt them, so they would count as new tokens at the next join.
+ */
+export function forgetResponses({ courierDb }: ProfileDirectory): void {
+  if (!existsSync(courierDb)) return
+  const journal = sqliteJournal(courierDb)
+  try {
+    for (const { key } of journal.answered()) journal.settle(key)
+  } finally {
+    journal.close()
+  }
+}
+
 function pendingWork(profile: Profile): string | null {
-  const { courierDb, courierLock, stateDb } = profile.directory
+  const { courierDb, courierLock, gatewayClients, stateDb } = profile.directory
+  if (moveRecordsIn(gatewayClients).length > 0)
+    return "a login on its way to or from a program's file"
   if ((sqliteView(stateDb).readBlob("unended")?.length ?? 0) > 0)
     return "a login that the server hasn't revoked"
   if (!existsSync(courierDb)) return null

@@ -3,14 +3,16 @@
 // Joining with a profile that was opened before. That replaces its state, so nothing may be lost.
 
 import { execFileSync } from "node:child_process"
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { joinCluster, type Session, type SessionOptions } from "../../../src/index.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
+import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
+import { isOnlyDevice } from "../../../src/session/profile/joinable.ts"
 import { visit } from "../../process/cli/person.ts"
 import { directory, loggedIn, login, open, server } from "../profiles.ts"
 
@@ -87,7 +89,7 @@ test("a profile with a login rejects another cluster's ticket without using it, 
   const { code, ticket } = await desk.invite({ code: true })
 
   for (const other of [ticket, code ?? ""]) {
-    const error = { code: "ALREADY_INITIALIZED", problem: "has_login" }
+    const error = { code: "ALREADY_INITIALIZED", problem: "has_own_login" }
     await expect(open({ ...laptop, ticket: other })).rejects.toMatchObject(error)
   }
   expect(await joinLaptop(ticket, true)).toBeNull()
@@ -95,6 +97,96 @@ test("a profile with a login rejects another cluster's ticket without using it, 
   const kept = await open({ ...laptop, ticket: ownTicket })
   expect(await kept.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
   await expectSameLogin(await open({ ...laptop, profile: directory(), ticket }), desk)
+})
+
+const ENDINGS: Record<string, (session: Session) => Promise<unknown>> = {
+  "has logged out": (session) => session.logout(),
+  "has revoked its login": (session) => session.logout({ revoke: true }),
+  async "has a rejected login"(session) {
+    await session.login({ access_token: "a", refresh_token: "unknown", expires_in: 3_600 })
+    await expect(session.getToken({ rejected: "a" })).rejects.toMatchObject({ kind: "login" })
+  },
+}
+
+test.for(Object.keys(ENDINGS))(
+  "an only device that %s joins, and ends nothing there",
+  async (how) => {
+    const { as, desk, laptop } = await home()
+    const own = await open(laptop)
+    await login(as, own)
+    await own.getToken({ mode: "force" })
+    await ENDINGS[how]?.(own)
+    await own.close()
+
+    const joined = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+
+    await expectSameLogin(joined, desk)
+    expect(desk.status()).toMatchObject({ epoch: 1, generation: 2 })
+    // Nothing of the first login stands in the way of a later join.
+    await joined.leave()
+    await joined.close()
+    await expectSameLogin(await open({ ...laptop, ticket: (await desk.invite()).ticket }), desk)
+  },
+)
+
+test("a logged-out device joins elsewhere only once its other device has left", async () => {
+  const { as, desk, joinLaptop, laptop } = await home()
+  const { session: other } = await loggedIn(as, { cluster: { listen } })
+  const { ticket } = await other.invite()
+  await joinLaptop((await desk.invite()).ticket)
+  await expect(joinLaptop(ticket)).rejects.toMatchObject({ problem: "has_login" })
+  const session = await open(laptop)
+  await session.getToken()
+  await session.logout()
+  await expect(joinLaptop(ticket)).rejects.toMatchObject({ problem: "has_login" })
+
+  await desk.leave()
+  await soon(() => expect(isOnlyDevice(profileDirectory(laptop.profile))).toBe(true))
+  await session.close()
+
+  await expectSameLogin(await open({ ...laptop, ticket }), other)
+})
+
+test.for(["ticket", "code"] as const)(
+  "a fresh %s works on a device that was removed while it was off",
+  async (kind) => {
+    const { desk, laptop } = await home()
+    const session = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+    const oldId = ownId(session)
+    await session.close()
+    await desk.removeMember(oldId)
+    const invitation = await desk.invite({ code: true })
+
+    const again = await open({ ...laptop, ticket: invitation[kind] ?? "" })
+
+    expect(ownId(again)).not.toBe(oldId)
+    await expectSameLogin(again, desk)
+  },
+)
+
+test("a member ignores a fresh ticket of its own cluster", async () => {
+  const { desk, laptop } = await home()
+  const session = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+  const id = ownId(session)
+  await session.close()
+
+  const again = await open({ ...laptop, ticket: (await desk.invite()).ticket })
+
+  await expectSameLogin(again, desk)
+  expect([ownId(again), desk.status().members.length]).toEqual([id, 2])
+})
+
+test("without a witness, `completed()` says that the new device needs a fallback", async () => {
+  const { desk, laptop } = await home()
+  const invitation = await desk.invite()
+  await open({ ...laptop, ticket: invitation.ticket })
+
+  const end = await invitation.completed({ standbyAdvice: "our text" })
+
+  expect(end).toMatchObject({
+    worksAlone: false,
+    advice: { code: "add-fallback", text: "our text" },
+  })
 })
 
 test("a profile that is open elsewhere doesn't join, and invalid options don't use the ticket", async () => {
@@ -187,6 +279,10 @@ const PENDING: Record<string, (profile: string) => void> = {
     onTestFinished(() => lock.close())
     expect(lock.tryAcquire()).toBe(true)
   },
+  "a login on its way to or from a program's file"(profile) {
+    mkdirSync(join(profile, "gateway"), { recursive: true })
+    writeFileSync(join(profile, "gateway", ".move.released"), "")
+  },
   "a login that the server hasn't revoked"(profile) {
     const storage = sqliteStorage(join(profile, "state.db"))
     storage.writeBlob("unended", Uint8Array.of(1))
@@ -204,10 +300,10 @@ test.for(Object.keys(PENDING))("a device that has left with %s doesn't join", as
   })
 })
 
-test("with the storage in the options, either device can exit as soon as its call has resolved", async () => {
+test("with a pasted storage URL in the options, either device can exit as soon as its call has resolved", async () => {
   const witnessStorage = directory()
   execFileSync("git", ["init", "--quiet", "--bare", witnessStorage])
-  const { desk, laptop } = await home({ witnessStorage })
+  const { desk, laptop } = await home({ witnessStorage: ` ${witnessStorage}\n` })
   const unused = await open(laptop)
   await soon(() => expect(unused.status().members).toHaveLength(2))
   await unused.close()

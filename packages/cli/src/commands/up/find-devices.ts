@@ -9,14 +9,9 @@
 
 import { openKey, readSavedAddresses } from "#admin/settings"
 import { publicKeyFromMemberId } from "#admin/members"
-import { isLoopbackAddress, type Ticket } from "#admin/tickets"
+import type { Ticket } from "#admin/tickets"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import {
-  createMdnsResponder,
-  localDiscovery,
-  queryMdns,
-  type ReportedAddresses,
-} from "#admin/discovery"
+import { createMdnsResponder, inviterAddresses, localDiscovery, queryMdns } from "#admin/discovery"
 import { savedProfile } from "#admin/profile"
 import type { ClusterStatus, MemberStatus, Session } from "#api/types"
 import type { Context } from "../../context.ts"
@@ -70,7 +65,7 @@ export async function findDevices(
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
     if (ticket !== null) {
-      near.keep(ticket.inviter, addressesOf(ticket, readSavedAddresses(directory)))
+      near.keep(ticket.inviter, inviterAddresses(ticket, readSavedAddresses(directory)))
       session.resume()
     }
     if (!(await waitUntil(session, signal, FIND_DEVICES_MS, isEnough))) {
@@ -154,18 +149,6 @@ function missingDevices(status: ClusterStatus): readonly MemberStatus[] {
 
 const namesOf = (members: readonly MemberStatus[]): string =>
   quotedNames(members) || "your other devices"
-
-/**
- * Returns the addresses of the device that made the ticket. The ticket has the device's current IP
- * addresses or names, but its ports are open only for the ticket. The device keeps its own port
- * when it moves, so the ports come from what this member knows.
- */
-function addressesOf({ addresses, inviter }: Ticket, known: string | null): readonly string[] {
-  const reported: ReportedAddresses = JSON.parse(known ?? "{}")
-  const ports = new Set((reported[inviter] ?? []).map((address) => address.split("/").at(-1)))
-  const hosts = addresses.filter((address) => !isLoopbackAddress(address))
-  return hosts.flatMap((address) => [...ports].map((port) => address.replace(/\d+$/, port ?? "")))
-}
 
 /** Turns `192.0.2.1:4001` into `/ip4/192.0.2.1/tcp/4001`. */
 function multiaddrOf(hostAndPort: string): string {
