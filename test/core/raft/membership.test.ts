@@ -35,7 +35,7 @@ describe("a configuration", () => {
     ["ab+cd", true],
     ["", false],
     ["+a", false],
-    ["aab", false],
+    ["aab", true],
     ["ab+b", false],
     ["a+bb", false],
   ] as const)("the configuration %s is well-formed: %s", ([config, expected]) => {

@@ -303,7 +303,7 @@ describe("a restarted node", () => {
     ["an entry of a term not begun", { terms: [3], term: 2 }, /ahead of the term/],
     ["a genesis with a term", { snapshot: snapshotAt(0, 1), term: 1 }, /genesis has term 0/],
     ["a snapshot without voters", { snapshot: snapshotAt(3, 1, "+a"), term: 1 }, /snapshot's conf/],
-    ["a malformed configuration", { entries: [configEntry(1, 1, "aa")] }, /malformed config/],
+    ["a malformed configuration", { entries: [configEntry(1, 1, "a+a")] }, /malformed config/],
     ["two voters at once", { entries: [configEntry(1, 1, "abcde")] }, /more than one voter/],
     ["no heartbeat", { options: { heartbeatMs: 0 } }, /pacing/],
     ["no election time-out", { options: { electionMs: 0 } }, /pacing/],

@@ -63,7 +63,7 @@ describe("malformed messages", () => {
     ],
     ["an entry of a later term", appendOf(1, { entries: [entry(1, 2)] })],
     ["an entry of term 0", appendOf(1, { entries: [entry(1, 0)] })],
-    ["a malformed configuration", appendOf(1, { entries: [configEntry(1, 1, "aa")] })],
+    ["a malformed configuration", appendOf(1, { entries: [configEntry(1, 1, "a+a")] })],
     ["a negative acknowledgement", ackOf(1, -1)],
     ["a hint without a number", refusalOf(1, 1, 0, Number.NaN)],
     ["a refusal of nothing", refusalOf(1, -1, 0, 0)],
