@@ -13,7 +13,7 @@ type Graph = ReadonlyMap<string, readonly string[]>
 
 const ROOT = join(import.meta.dirname, "..")
 const CYCLE_FILES_MAX = 5
-/** The entries that applications can't import. The `index.ts` of `refresh-once` is public. */
+/** The entries that applications can't import. The index file of `refresh-once` is public. */
 const ENTRY =
   /^(?:src\/admin\/|packages\/(?:\w+\/src\/(?:index\.ts|entries\/)|[^/]+\/src\/cli\.ts))/
 

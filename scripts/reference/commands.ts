@@ -16,22 +16,20 @@ export function commandReference(): string {
 /** A command with its arguments, options and examples, followed by its subcommands. */
 function sectionOf(command: Help): readonly string[] {
   const { commands, description, name, options, paragraphs, words } = command
-  const refreshParameters = [...words, ...options]
+  const terms = [...words, ...options]
   return [
     `### \`${name}\``,
     withCode(description),
-    ...(refreshParameters.length > 0
-      ? [table(["Argument or option", "Description"], rowsOf(refreshParameters))]
-      : []),
+    ...(terms.length > 0 ? [table(["Argument or option", "Description"], rowsOf(terms))] : []),
     ...paragraphs.map(paragraphOf),
     ...commands.flatMap(sectionOf),
   ]
 }
 
 const rowsOf = (
-  refreshParameters: readonly Pick<Help, "name" | "description">[],
+  terms: readonly Pick<Help, "name" | "description">[],
 ): readonly (readonly string[])[] =>
-  refreshParameters.map(({ description, name }) => [
+  terms.map(({ description, name }) => [
     `\`${name.replaceAll("|", "\\|")}\``,
     withCode(description),
   ])

@@ -1,5 +1,5 @@
 /**
- * The object that `openSession` returns. This file has its commands, and `tokens.ts` has `getToken`
+ * The object that `openSession` returns. This file has its commands, and `tokens/tokens.ts` has `getToken`
  * and the events. The coordinator decides which member refreshes, and when.
  */
 

@@ -1,7 +1,7 @@
 /**
  * Runs one seed of a simulated fleet. Processes die, the store forgets writes or is slow or away,
  * and requests are lost. Then the faults stop, and everything must recover. The store keeps what it
- * has secured, as `core/ports/fleet-store.ts` requires.
+ * has secured, as `stores/fleet-store.ts` requires.
  */
 
 import {

@@ -15,7 +15,7 @@ import type { MemoryDisk } from "./storage.ts"
 /** A simulated profile. Its disk and keys outlive its processes. */
 export interface SimulatedMember {
   readonly id: MemberId
-  /** Its index in {@link World.members}. */
+  /** Its index in `World.members`. */
   readonly at: number
   /** The number of the recovery that it belongs to. 0 if the cluster was never recovered. */
   readonly incarnation: number

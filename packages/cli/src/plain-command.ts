@@ -1,7 +1,7 @@
 /**
  * Reads the command lines that scripts and other programs use all the time, such as
  * `quorate token --min-ttl 60`, without the full parser: loading that takes longer than most of
- * these commands. Everything else, and every mistake, is left to the parser in `program.ts`.
+ * these commands. Everything else, and every mistake, is left to the parser in `command-line.ts`.
  */
 
 import {

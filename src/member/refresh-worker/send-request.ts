@@ -75,7 +75,7 @@ export function responseEncryptionContext(key: AttemptKey): string {
 
 /**
  * Sends the request, and further ones if no response comes. Resolves with the result that counts.
- * The caller holds the worker lock until {@link answersOf} has finished.
+ * The caller holds the worker lock until {@link iterateResponses} has finished.
  *
  * @throws what the journal throws when it claims the first request.
  */

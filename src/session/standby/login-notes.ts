@@ -1,4 +1,4 @@
-/** A member's copy of the {@link LoginNotes}, in its profile. */
+/** A member's copy of the `LoginNotes`, in its profile. */
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { LoginRequest } from "../../core/oauth/login-request.ts"

@@ -38,7 +38,7 @@ interface RecordLogOptions extends Pick<
   FleetLoginOptions,
   "store" | "name" | "records" | "clock" | "claimant" | "runIds" | "server" | "lockOrder"
 > {
-  /** The spool from which this process would send now. See {@link Claim}. */
+  /** The spool from which this process would send now. See `SenderClaim`. */
   readonly spool: () => string | null
   readonly stateMachine: StateMachine
   /**

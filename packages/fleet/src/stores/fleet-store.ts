@@ -29,7 +29,7 @@ export type RecordChangeListener = (name: string, record: StoreRecord | null) =>
 
 /**
  * Signs that the store was restored from a backup or has lost writes. They can show that even if
- * {@link FleetStore.life} hasn't changed.
+ * {@link FleetStore.runId} hasn't changed.
  */
 export interface DataLossIndicators {
   /** Identifies the current run of the store. */
@@ -74,7 +74,7 @@ export interface FleetStore {
    */
   runId(): Promise<string | null>
   /**
-   * Returns signs of lost writes. Absent if {@link FleetStore.life} changes with every restore and
+   * Returns signs of lost writes. Absent if {@link FleetStore.runId} changes with every restore and
    * every loss.
    *
    * @param noted the text of the earlier signs. Null if there are none. `isNew` is then always

@@ -69,7 +69,7 @@ const CANCEL = 80_877_102
 /** Clients that report warnings, and whether a warning has arrived since the last query started. */
 const warnings = new WeakMap<PostgresClient, boolean>()
 
-/** @throws QuorateError `CLOSED`, {@link NoAnswerError}, and errors of the server or connection. */
+/** @throws QuorateError `CLOSED`, `NoAnswerError`, and errors of the server or connection. */
 export async function runQuery(
   pool: PostgresPool,
   query: Query,

@@ -1,4 +1,4 @@
-/** A {@link RefreshStore} in PostgreSQL, through the application's `pg` pool. */
+/** A `RefreshStore` in PostgreSQL, through the application's `pg` pool. */
 
 import { type PostgresPool, ReservingPool, type Result } from "./reserving-pool.ts"
 import { sweeper } from "./sweeper.ts"

@@ -1,6 +1,6 @@
 /**
  * The protocol between a gateway (`quorate gateway`) and its clients: the requests, the events, and
- * how both name a token. `gateway-client.ts` is the client for programs and web pages. This file
+ * how both name a token. `client.ts` is the client for programs and web pages. This file
  * must not import packages, because web pages load it.
  */
 
