@@ -2,20 +2,12 @@
  * `npm run bench`: runs the measurements, of which each has a file in this folder. Prints each
  * result when it is there, and at the end all of them as tables like those in
  * docs/reference/benchmarks.md.
- *
- * Usage: node bench/main.ts [--rounds N] [--warm-ups 10] [--gap 120] [--minutes 1]
- * [--processes 2|8|32] [--beside TARBALL] [--write] [ROW]...
- *
- * The rows are the names in `ROWS` below. Without `--rounds`, most are measured a hundred times,
- * and those whose rounds take seconds thirty times. `--processes` limits the row `stampede` to one
- * number of processes. `--beside` adds another packed release to the rows `open`, `start` and
- * `rss`. `--write` puts the results into docs/reference/benchmarks.md.
  */
 
 import { availableParallelism, cpus } from "node:os"
 import { basename } from "node:path"
-import { parseArgs } from "node:util"
 
+import { toolArguments } from "../cluster/tool-arguments.ts"
 import { coldRefreshes } from "./cold.ts"
 import { gateways } from "./gateway.ts"
 import { idle } from "./idle.ts"
@@ -35,7 +27,20 @@ import { intoPage, type Line, print, tableOf } from "./table.ts"
 import { trace } from "./trace.ts"
 import { webServers } from "./web-servers.ts"
 
-const { positionals, tokens, values } = parseArgs({
+const USAGE = `usage: npm run bench -- [OPTION]... [ROW]...
+
+Rows:            refresh cold stampede trace killed storage once web start rss gateway
+Only if named:   open leader idle mcp
+
+  --rounds N        how often to measure (default: 100, and fewer for slow rows)
+  --warm-ups N      refresh: rounds that aren't counted (default: 10)
+  --gap MS          refresh: the pause between rounds (default: 120)
+  --minutes N       idle: how long to watch (default: 1)
+  --processes N     stampede: measure only 2, 8 or 32 processes
+  --beside TARBALL  open, start, rss: compare with another packed release
+  --write           put the results into docs/reference/benchmarks.md`
+
+const { positionals, tokens, values } = toolArguments(USAGE, {
   allowPositionals: true,
   tokens: true,
   options: {

@@ -3,8 +3,6 @@
  * faults. Decides the order of the scenes, the time limit and the exit code.
  */
 
-import { parseArgs } from "node:util"
-
 import { type Account, openAccount } from "./demo/account.ts"
 import { holderDies, leaderDies } from "./demo/failures.ts"
 import { quorumLost } from "./demo/fallback.ts"
@@ -20,6 +18,7 @@ import { type LiveScreen, screen } from "./demo/screen.ts"
 import { CheckFailedError, Story } from "./demo/story.ts"
 import { table } from "./demo/table.ts"
 import { World } from "./demo/world.ts"
+import { toolArguments } from "./tool-arguments.ts"
 
 /**
  * The demonstration takes half a minute, and longer on a busy machine. This limit is only reached
@@ -31,7 +30,12 @@ const NEXT = `
 Inject failures into five members in your browser:  npm start -- --web
 Use quorate in your own application:                see README.md
 `
-const USAGE = "usage: npm start [-- --json | --web]\n"
+const USAGE = `usage: npm start [-- --json | --web]
+
+Shows how three members share a login while processes and connections fail.
+
+  --json  print the results as JSON
+  --web   inject the failures yourself, in a browser`
 
 /** The state of the run, for a signal that ends it early. */
 interface Run {
@@ -44,13 +48,9 @@ interface Run {
 
 async function main(): Promise<number> {
   const flag = { type: "boolean", default: false } as const
-  let json: boolean
-  let web: boolean
-  try {
-    ;({ json, web } = parseArgs({ options: { json: flag, web: flag } }).values)
-    if (json && web) throw new Error("--json and --web can't be used together")
-  } catch (error) {
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n${USAGE}`)
+  const { json, web } = toolArguments(USAGE, { options: { json: flag, web: flag } }).values
+  if (json && web) {
+    process.stderr.write(`--json and --web can't be used together\n${USAGE}\n`)
     return 2
   }
   const run: Run = {

@@ -7,7 +7,6 @@
 
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join, resolve } from "node:path"
-import { parseArgs } from "node:util"
 
 import { archive, checksums, RELEASE_NAME } from "./executable/archive.ts"
 import { debianPackage } from "./executable/debian.ts"
@@ -17,9 +16,17 @@ import { bootScript, scripts } from "./executable/scripts.ts"
 import { warmUp } from "./executable/warm-up.ts"
 import { licenceOf, licencesOf } from "./licences.ts"
 import { sbomOf, withNode } from "./sbom.ts"
+import { toolArguments } from "../cluster/tool-arguments.ts"
 import { ROOT } from "../cluster/programs.ts"
 
-const { values: flags } = parseArgs({
+const USAGE = `usage: npm run executable -- [--only-file] [--out DIRECTORY]
+
+Builds quorate as one file that needs no Node, with an archive, a Debian package and checksums.
+
+  --only-file      leave out the packages
+  --out DIRECTORY  where to put the results (default: dist/executable)`
+
+const { values: flags } = toolArguments(USAGE, {
   options: { "only-file": { type: "boolean" }, out: { type: "string" } },
 })
 const OUT = resolve(flags.out ?? join(ROOT, "dist/executable"))

@@ -2,9 +2,6 @@
  * Runs a tier of the tests (`test-tiers.ts`): the quick one, `--gate` or `--full`. The output ends
  * with the slowest files, the skipped tests, a command that repeats each failed test, and the
  * totals.
- *
- * Usage: node scripts/test.ts [--gate | --full] [WORD]...
- * With words, it runs only the tier's test files whose path contains one of them.
  */
 
 import { spawn } from "node:child_process"
@@ -12,8 +9,8 @@ import { randomInt, randomUUID } from "node:crypto"
 import { globSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { parseArgs } from "node:util"
 
+import { toolArguments } from "../cluster/tool-arguments.ts"
 import { unableHere } from "../test/external/programs.ts"
 import { installOthers } from "../test/process/registry.ts"
 import { type Counted, counted, NOTHING, reporterArgs, type Run, summary } from "./test-report.ts"
@@ -30,7 +27,14 @@ const QUICK: TagFilter = { noneOf: ["long", "full", "thorough"] }
 const GATE: TagFilter = { noneOf: ["full", "thorough"] }
 const FULL: TagFilter = { noneOf: ["thorough"] }
 
-const { positionals: words, values: flags } = parseArgs({
+const USAGE = `usage: npm test -- [--gate | --full] [WORD]...
+
+Runs the quick tier of the tests. With words, runs only the files whose path contains one of them.
+
+  --gate  run the tier of .ci/run
+  --full  run all tiers, as npm run test:full does`
+
+const { positionals: words, values: flags } = toolArguments(USAGE, {
   allowPositionals: true,
   options: { gate: { type: "boolean" }, full: { type: "boolean" } },
 })

@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { ROOT } from "../cluster/programs.ts"
+import { toolArguments } from "../cluster/tool-arguments.ts"
 import { Windows } from "./windows/machine.ts"
 
 /**
@@ -21,6 +22,11 @@ function runsOfCi(): readonly (readonly string[])[] {
   )
 }
 
+const USAGE = `usage: npm run windows -- [ARGUMENT OF VITEST]...
+
+Runs tests on the Windows build of Node under Wine: by default, those that CI runs on Windows.`
+
+toolArguments(USAGE, { strict: false })
 const windows = new Windows(process.env["WINEPREFIX"] ?? join(ROOT, "node_modules/.cache/windows"))
 const [, , ...named] = process.argv
 for (const signal of ["SIGINT", "SIGTERM"] as const) {

@@ -10,9 +10,9 @@ import { once } from "node:events"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
-import { parseArgs } from "node:util"
 
 import { type Page, startBrowser } from "../../cluster/browser.ts"
+import { toolArguments } from "../../cluster/tool-arguments.ts"
 import { takeDesktop } from "./desktop.ts"
 import { FAILOVER, REFRESH } from "./diagrams.ts"
 import { svgOf } from "./sequence.ts"
@@ -26,7 +26,14 @@ const MARGIN = 12
 /** The README shows the pictures 720 px wide, so use the narrowest page that has two columns. */
 const SIZE = { width: 960, height: 1_090 }
 
-const { positionals, values } = parseArgs({
+const USAGE = `usage: npm run pictures -- [--states | --desktop] [DIRECTORY]
+
+Makes the pictures of the README and the manual, by default in examples/pictures.
+
+  --states   capture the dashboard in every state instead, by default in pictures
+  --desktop  capture the windows of npm run desktop instead`
+
+const { positionals, values } = toolArguments(USAGE, {
   allowPositionals: true,
   options: {
     desktop: { type: "boolean", default: false },

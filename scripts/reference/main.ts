@@ -11,6 +11,7 @@ import { KNOWN_SERVERS } from "../../src/core/oauth/servers/find.ts"
 import type { KnownServer } from "../../src/core/oauth/servers/known-server.ts"
 import type { SecondLoginEffect } from "../../src/core/oauth/servers/known-server.ts"
 import { ROOT } from "../../cluster/programs.ts"
+import { toolArguments } from "../../cluster/tool-arguments.ts"
 import { apiReference, entryReference } from "./api.ts"
 import { commandReference } from "./commands.ts"
 import { causeReference, errorReference, storageProblemReference } from "./errors.ts"
@@ -85,7 +86,12 @@ function secondLoginTable(): string {
   return table(["A second login", "Servers"], rows)
 }
 
+const USAGE = `usage: npm run reference
+
+Updates the generated parts of the manual, and fails if a page names something that doesn't exist.`
+
 if (import.meta.main) {
+  toolArguments(USAGE, {})
   const pages = globSync("{docs,packages/*/docs}/**/*.md", { cwd: ROOT })
   const names = new SourceNames()
   for (const name of ["README.md", ...pages]) {

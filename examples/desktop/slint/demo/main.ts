@@ -29,6 +29,14 @@ const NAMES = ["Laptop", "Desktop", "Studio"]
 /** In logical pixels. The windows stand below the panel, with room for title bars. */
 const LAYOUT = { left: 40, top: 40, step: 396, below: 192 }
 
+const USAGE = `usage: npm run desktop
+
+Opens three windows that share a login, and a panel that crashes, closes and reopens them.`
+
+if (process.argv.includes("--help")) {
+  process.stdout.write(`${USAGE}\n`)
+  process.exit(0)
+}
 const problem = prepare()
 if (problem !== null) {
   process.stderr.write(`${problem}\n\`npm start\` shows the same failover in the terminal.\n`)
