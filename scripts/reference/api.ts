@@ -5,56 +5,110 @@ import { basename, sep } from "node:path"
 
 import { ROOT } from "../../cluster/programs.ts"
 import packageJson from "../../package.json" with { type: "json" }
-import {
-  type Declaration,
-  declarationsOf,
-  exportsOf,
-  membersOf,
-  withTypesSpelledOut,
-} from "./declarations.ts"
+import { type Declaration, declarationsOf, exportsOf } from "./declarations.ts"
 import { commentAsLine, commentAsParagraphs } from "./doc-comment.ts"
 import { table } from "./markdown.ts"
+import { headOf, type Member, membersOf, withTypesSpelledOut } from "./members.ts"
 
 const INDEX = "src/index.ts"
-/** The exports by task. In each group, what most applications need comes first. */
+/**
+ * The exports and the session's methods, by task. What most applications need comes first. The
+ * calls of the first task have a section each, and the other methods share one table per task.
+ */
 const TASKS: Readonly<Record<string, string>> = {
-  "Open a session": `openSession SessionOptions ProviderOptions ClusterOptions Session KeyHolder
-    ProviderChange`,
-  "Get tokens": `GetTokenOptions Token IdTokenOptions IdToken TokenTarget TargetSession
-    requestHeaders RequestLine`,
-  "Log in and out": `EnsureLoginOptions LoginOptions LoginStep ServerTokens TokenResponse
-    LogoutOptions LoginEnd`,
-  "Add and remove devices": `InviteOptions OpenInvitation InvitationEnd InvitedMember Newcomer
-    PairingAttempt joinCluster JoinClusterOptions Joined prepareJoin JoinOptions Joining Joiner
-    Inviter RecoverOptions RemovalOptions Removal`,
-  "Show the status": `ClusterStatus Stage MemberStatus IfClosed SessionEvent AttemptEvent
-    describeStage StageDescription StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
-    Reason`,
-  "Handle errors": `QuorateError isQuorateError ErrorCode ErrorKind PendingRefreshError
-    describeError`,
-  "Work without a profile": `GatewaySessionOptions FollowerSessionOptions FollowedTool
+  "Main calls": `openSession session.ensureLogin session.fetch session.getToken session.status
+    session.subscribe session.logout session.close`,
+  Devices: `session.invite session.setWitnessStorage session.removeMember session.leave
+    session.becomeWitness session.harden session.suspend session.resume InviteOptions OpenInvitation
+    InvitationEnd InvitedMember PairingAttempt Joiner RemovalOptions Removal`,
+  Repair: `session.takeOver session.recover session.setProvider RecoverOptions ProviderChange`,
+  Errors: `ErrorKind QuorateError isQuorateError describeError ErrorCode PendingRefreshError`,
+  "Session options": `SessionOptions ProviderOptions ClusterOptions KeyHolder Session`,
+  Tokens: `session.idToken session.peekToken session.for GetTokenOptions Token IdTokenOptions IdToken
+    TokenTarget TargetSession requestHeaders RequestLine`,
+  Logins: `session.login session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
+    TokenResponse LogoutOptions LoginEnd`,
+  Status: `describeStage StageDescription ClusterStatus Stage MemberStatus IfClosed SessionEvent
+    AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language Reason`,
+  "Custom pairing": `session.leaveTicket session.admitMember joinCluster JoinClusterOptions Joined
+    Inviter prepareJoin JoinOptions Joining Newcomer`,
+  "Sessions without a profile": `GatewaySessionOptions FollowerSessionOptions FollowedTool
     FleetSessionOptions FleetStoreOptions FleetKey openAccounts AccountsOptions Accounts`,
+}
+const INTRODUCTIONS: Readonly<Record<string, string>> = {
+  Devices:
+    "To add a device, call `session.invite()` on one that has the login. On the new device, pass " +
+    "the invitation's `ticket` to [`openSession`](#opensession).",
+  Repair:
+    "quorate recovers from most failures by itself. These calls are for those that need a " +
+    "decision: see [Disaster recovery](../guides/disaster-recovery.md).",
+  Errors:
+    "Handle an error by its `kind`, and show it with `describeError`. Use its `code` only to " +
+    "single out one case.",
+  "Custom pairing":
+    "Most applications need only [a ticket](#devices). These calls join without opening a " +
+    "session, or through the application's own channel.",
+}
+/** Exports whose members are described elsewhere. */
+const SUMMARIES: Readonly<Record<string, string>> = {
+  Session:
+    "What `openSession` returns. Its methods are listed by task, from the [main calls](#main-calls) on.",
+  ErrorCode: "One of the stable codes in [Errors and causes](errors.md#errors).",
 }
 /**
  * Its exports are only named, because no option of the library accepts the ports that they test.
  */
 const SIMULATOR = "quorate/testing"
 
-/** The exports of `quorate`. @throws Error if one belongs to no task. */
+/** The exports of `quorate`. @throws Error if an export or method belongs to no task. */
 export function apiReference(): string {
   const tasks = Object.entries(TASKS).map(([task, names]) => ({ task, names: names.split(/\s+/) }))
-  const lacking = exportsOf(INDEX).filter((one) => !tasks.some(({ names }) => names.includes(one)))
+  const all = [...exportsOf(INDEX), ...sessionMethods().map(({ name }) => name)]
+  const lacking = all.filter((one) => !tasks.some(({ names }) => names.includes(one)))
   if (lacking.length > 0)
     throw new Error(`Add ${lacking.join(", ")} to a task in scripts/reference/api.ts`)
-  const link = (name: string): string => `[\`${name}\`](#${name.toLowerCase()})`
-  const index = tasks.map(({ names, task }) => [task, names.map(link).join(", ")])
+  const [main, ...others] = tasks
+  const calls = main?.names ?? []
   return [
-    table(["Task", "Exports"], index),
-    ...tasks.flatMap(({ names, task }) => [
-      `## ${task}`,
-      ...names.flatMap((name) => section(name, INDEX)),
-    ]),
+    `Most applications need only these calls: ${calls.map((name) => link(`\`${name}\``)).join(", ")}.`,
+    `The rest is grouped by task: ${others.map(({ task }) => link(task)).join(", ")}.`,
+    `## ${main?.task}`,
+    ...calls.flatMap((name) => (isMethod(name) ? methodSection(name) : section(name, INDEX))),
+    ...others.flatMap(({ names, task }) => taskSection(task, names)),
   ].join("\n\n")
+}
+
+const link = (heading: string): string =>
+  `[${heading}](#${heading.toLowerCase().replaceAll(/[`.]/g, "").replaceAll(" ", "-")})`
+
+const isMethod = (name: string): boolean => name.startsWith("session.")
+
+function sessionMethods(): readonly Member[] {
+  return membersOf(declarationsOf("Session", INDEX)[0]).map((one) => ({
+    ...one,
+    name: `session.${one.name}`,
+    signature: `session.${one.signature.replace(/this: void(?:, )?/, "")}`,
+  }))
+}
+
+const overloadsOf = (method: string): readonly Member[] =>
+  sessionMethods().filter(({ name }) => name === method)
+
+function methodSection(name: string): readonly string[] {
+  const overloads = overloadsOf(name).flatMap(({ comment, signature }) => [
+    codeBlock(signature),
+    ...commentAsParagraphs(comment),
+  ])
+  return [`### \`${name}\``, ...overloads]
+}
+
+function taskSection(task: string, names: readonly string[]): readonly string[] {
+  return [
+    `## ${task}`,
+    INTRODUCTIONS[task] ?? [],
+    tableOf(names.filter(isMethod).flatMap(overloadsOf)),
+    names.filter((name) => !isMethod(name)).flatMap((name) => section(name, INDEX)),
+  ].flat()
 }
 
 /** The exports of all other entries, such as `quorate/fetch`. */
@@ -97,32 +151,28 @@ function otherEntries(): readonly (readonly [entry: string, file: string])[] {
 }
 
 function section(name: string, file: string): readonly string[] {
-  return [`### \`${name}\``, ...declarationsOf(name, file).flatMap(describe)]
+  const summary = file === INDEX ? SUMMARIES[name] : undefined
+  return [`### \`${name}\``, summary ?? declarationsOf(name, file).flatMap(describe)].flat()
 }
 
 function describe(declaration: Declaration): readonly string[] {
-  const { comment, text } = declaration
+  const { comment, file, node } = declaration
   const about = commentAsParagraphs(comment)
-  if (/^export (?:interface|class) /.test(text)) return [...about, ...tableOf(declaration)]
-  const code = /^export (?:async )?function/.test(text) ? signatureOf(text) : text
-  const plain = code
-    .replace(/^export /, "")
-    .replaceAll(/\breadonly (?=\w+\??:)| \| undefined\b/g, "")
-  return [`\`\`\`typescript\n${plain.trim()}\n\`\`\``, ...about]
+  return node.type === "TSInterfaceDeclaration" || node.type === "ClassDeclaration"
+    ? [...about, ...tableOf(membersOf(declaration))]
+    : [codeBlock(headOf(file, node)), ...about]
 }
 
-/** Returns the signature of a function, with the line breaks of oxfmt. */
-function signatureOf(text: string): string {
-  const [signature = text] =
-    /^[^]*?^(?:export |[)}]).*\): .*(?= \{$)|^[^]*?^\): .*(?= \{$)/m.exec(text) ?? []
-  return signature.replace(/^export (?:async )?function /, "")
-}
+const codeBlock = (code: string): string => `\`\`\`typescript\n${code}\n\`\`\``
 
-function tableOf(declaration: Declaration): readonly string[] {
-  const rows = membersOf(declaration)
+function tableOf(members: readonly Member[]): readonly string[] {
+  const rows = members
     .filter((member) => !member.comment.includes("@internal"))
     .map((member) => {
-      const signature = withTypesSpelledOut(member).replaceAll("|", String.raw`\|`)
+      const signature = withTypesSpelledOut(member.file, member.signature).replaceAll(
+        "|",
+        String.raw`\|`,
+      )
       return [
         signature.includes("`") ? `\`\` ${signature} \`\`` : `\`${signature}\``,
         commentAsLine(member.comment),

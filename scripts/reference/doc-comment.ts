@@ -4,7 +4,7 @@ import { inMarkdown } from "./markdown.ts"
 
 const EXAMPLE = /(?:@example\s*)?```\w*\n([^]*?)```/g
 
-const withoutStars = (comment: string): string => comment.replaceAll(/^ *\* ?/gm, "")
+const withoutStars = (comment: string): string => comment.replaceAll(/^[ \t]*\* ?/gm, "")
 
 /** Returns the paragraphs, lists and code blocks of a comment. */
 export function commentAsParagraphs(comment: string): readonly string[] {

@@ -9,6 +9,7 @@ import { type GatewayCode, problem } from "../../packages/gateway/src/problem.ts
 import { ROOT } from "../../cluster/programs.ts"
 import { declarationsOf } from "./declarations.ts"
 import { inMarkdown, table } from "./markdown.ts"
+import { literalsOf } from "./members.ts"
 
 export function errorReference(): string {
   const kinds = kindsOfCodes()
@@ -33,10 +34,10 @@ export function errorReference(): string {
 
 /** Returns the members of a union type, each with the comment after it. */
 function codesOf(type: string, file: string): readonly (readonly string[])[] {
-  const [{ text }] = declarationsOf(type, file)
-  const codes = [...text.matchAll(/^ {2}\| "(\w+)" \/\/ (.+)$/gm)]
-  if (codes.length !== text.split('| "').length - 1) throw new Error(`${type}: a code says nothing`)
-  return codes.map(([, code = "", about = ""]) => [code, inMarkdown(about)])
+  return [...literalsOf(declarationsOf(type, file)[0])].map(([code, about]) => {
+    if (about === "") throw new Error(`${type}: ${code} has no comment`)
+    return [code, inMarkdown(about)]
+  })
 }
 
 /**

@@ -7,6 +7,7 @@ import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { ROOT } from "../../cluster/programs.ts"
+import { COMMENT } from "./dead-references.ts"
 import { kindsOfCodes } from "./errors.ts"
 
 /** Names that the manual needs, and that quorate's code doesn't spell out. */
@@ -43,7 +44,6 @@ const FOREIGN: ReadonlySet<string> = new Set([
  */
 const NAME = /^(?:[A-Z]{5,}|[A-Za-z][A-Za-z\d]*(?:_[A-Za-z\d]+)+|[a-z]+(?:[A-Z][a-z\d]*)+)$/
 const SOURCES = "{src,packages/*/src,cluster/simulate,cluster/authorization-server}/**/*.{ts,json}"
-const COMMENT = /^\s*(?:\/\*[^]*?\*\/|\/\/.*)|\s\/\/ .*/gm
 
 export class SourceNames {
   readonly #words: ReadonlySet<string>
