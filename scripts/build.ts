@@ -1,7 +1,7 @@
 /**
  * Builds what has changed. `npm install` and the tests run this for a checkout: it builds the
  * programs that are started often into `dist/checkout`, together with their packages. If there is
- * no current build, programs start from their TypeScript (`programs.ts`, `scripts/built.sh`).
+ * no current build, programs start from their TypeScript (`cluster/programs.ts`, `built.sh`).
  * `npm pack` runs it with `--package`, which builds what the package contains.
  */
 
@@ -20,7 +20,12 @@ import { basename, join } from "node:path"
 
 import { bundled } from "./bundle.ts"
 import { BUILT, isBuilt, ROOT } from "../cluster/programs.ts"
+import { toolArguments } from "../cluster/tool-arguments.ts"
 import { makeTypes } from "./types.ts"
+
+const USAGE = `usage: npm run build
+
+Builds the published package, with its types, in dist.`
 
 /** All programs are in one directory, where they find each other by name. */
 const PROGRAMS = [
@@ -103,8 +108,8 @@ function linkCommand(): void {
   writeFileSync(`${command}.cmd`, `@node "${join(ROOT, "packages/cli/src/entry.ts")}" %*\r\n`)
 }
 
-async function makePackage(): Promise<void> {
-  const isCurrent = isBuilt()
+async function makePackage(isForced: boolean): Promise<void> {
+  const isCurrent = !isForced && isBuilt()
   // The last file that `makeTypes` writes.
   if (isCurrent && existsSync(join(TYPES, "index.d.cts"))) return
   // npm says nothing until the package is there.
@@ -113,11 +118,14 @@ async function makePackage(): Promise<void> {
   makeTypes()
 }
 
-const { _PACOTE_NO_PREPARE_: clone, npm_package_resolved: packed = "null" } = process.env
-// For a git URL npm makes a clone, installs the clone's packages, and packs it. It runs `prepare`
-// at each step, but only the last one matters, in which it names the folder.
-if (process.argv.includes("--package") || packed !== "null") await makePackage()
-else if (clone === undefined) {
+const options = { package: { type: "boolean" }, force: { type: "boolean" } } as const
+// Other tools import this file, and have their own arguments.
+const flags = import.meta.main ? toolArguments(USAGE, { options }).values : {}
+// For a git URL npm makes a clone, runs `npm install` there with this variable, and packs the clone
+// without running `prepack`.
+const isGitDependency = process.env["_PACOTE_NO_PREPARE_"] !== undefined
+if (flags.package === true || isGitDependency) await makePackage(flags.force === true)
+else {
   if (!isBuilt()) await make()
   // Only when npm runs this file. Tests run it too, and other processes may use the command at that
   // time.

@@ -1,7 +1,10 @@
 /**
- * The `prepare` script: builds the checkout at the end of `npm install`, and fails if the build
- * does. It is JavaScript, because an installation without the development packages lacks the
- * checkout's own Node, and the user's may be too old for TypeScript.
+ * Builds the checkout at the end of `npm install`, and fails if the build does. It is JavaScript,
+ * because an installation without the development packages lacks the checkout's own Node, and the
+ * user's may be too old for TypeScript.
+ *
+ * This is the `postprepare` script, which npm runs only for the project that it installs into.
+ * Users of the tarball would be asked to approve a `prepare` script.
  */
 
 import { existsSync } from "node:fs"

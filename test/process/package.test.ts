@@ -104,11 +104,16 @@ test("an application can import every entry point of the packed package", () => 
 
 test("the packed package has no install script that users would have to approve", () => {
   const published = readFileSync(join(modules, "quorate/package.json"), "utf8")
-  const { scripts, ...rest } = JSON.parse(published) as { readonly scripts: object }
+  const { scripts } = JSON.parse(published) as { readonly scripts: object }
 
   for (const name of ["preinstall", "install", "postinstall", "prepare"])
     expect(scripts).not.toHaveProperty(name)
-  expect(rest).not.toHaveProperty("allowScripts")
+})
+
+test("packing doesn't rewrite package.json", () => {
+  const read = (folder: string): string => readFileSync(join(folder, "package.json"), "utf8")
+
+  expect(read(join(modules, "quorate"))).toBe(read(ROOT))
 })
 
 test("the packed package contains everything that a second device needs to join with a code", async () => {

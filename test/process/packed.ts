@@ -39,8 +39,7 @@ function pack(directory: string): void {
   const copy = join(directory, "copy")
   for (const part of PARTS) cpSync(join(ROOT, part), join(copy, part), { recursive: true })
   symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"), "junction")
-  npm(copy, "run", "--silent", "prepack")
-  npm(copy, "pack", "--silent", "--ignore-scripts", "--pack-destination", "..")
+  npm(copy, "pack", "--silent", "--pack-destination", "..")
 }
 
 /**

@@ -7,7 +7,7 @@ import { expect, test } from "vitest"
 import packageJson from "../../package.json" with { type: "json" }
 import { testDirectory } from "../io/storage/directory.ts"
 
-/** Runs the `prepare` script in a checkout whose build has this source. */
+/** Runs the `postprepare` script in a checkout whose build has this source. */
 function prepare(build: string, hasTools: boolean, NODE_ENV = "") {
   const cwd = testDirectory()
   mkdirSync(join(cwd, "scripts"))
@@ -15,7 +15,7 @@ function prepare(build: string, hasTools: boolean, NODE_ENV = "") {
   const script = "scripts/prepare.mjs"
   copyFileSync(join(import.meta.dirname, "../..", script), join(cwd, script))
   writeFileSync(join(cwd, "scripts/build.ts"), build)
-  const command = packageJson.scripts.prepare.replace("node", () => `"${process.execPath}"`)
+  const command = packageJson.scripts.postprepare.replace("node", () => `"${process.execPath}"`)
   const env = { ...process.env, NODE_ENV }
   return spawnSync(command, { cwd, env, shell: true, encoding: "utf8" })
 }
