@@ -158,7 +158,7 @@ test.for(["node@22.18.0", "node@20"])(
     const executable = executableOf(runtime)
     skip(executable === null, "the npm registry is not reached")
     const opens =
-      'import("quorate").then((it) => it.openSession({ profile: "/none" })).catch(console.log)'
+      'import("quorate/program").then((it) => it.runProgram()).then(() => import("quorate")).then((it) => it.openSession({ profile: "/none" })).catch(console.log)'
     const run = (...args: readonly string[]) =>
       spawnSync(executable ?? "", args, { cwd: join(directory, "application"), encoding: "utf8" })
 

@@ -7,7 +7,8 @@
 import { existsSync, readFileSync } from "node:fs"
 import { basename, dirname, isAbsolute, join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
-import { getCallSites } from "node:util"
+// Node 20 lacks `getCallSites`, and a named import would fail before the version is checked.
+import util from "node:util"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 
@@ -90,7 +91,7 @@ export function siblingProgramArgument(base: string | undefined, name: string): 
  * this machine another user could have put a program there.
  */
 function isInPackage(): boolean {
-  const [here] = getCallSites(1, { sourceMap: false })
+  const [here] = util.getCallSites(1, { sourceMap: false })
   const file = modulePathFromLocation(here?.scriptName ?? "")
   // A built file lies two folders below `package.json`, and this source three.
   const names = ["../..", "../../.."].map((up) =>

@@ -11,7 +11,7 @@
 
 import { Socket } from "node:net"
 import { isAbsolute, resolve } from "node:path"
-import { getCallSites } from "node:util"
+import util from "node:util"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { AS_REFRESH_WORKER, registerProgram } from "../../member/refresh-worker/start-process.ts"
@@ -21,6 +21,7 @@ import {
   isSingleExecutable,
   modulePathFromLocation,
 } from "../../io/machine/child-program.ts"
+import { nodeVersionProblem } from "../../io/machine/node-version.ts"
 
 /** The fields that Electron adds to `process`. */
 interface ElectronProcess {
@@ -49,7 +50,9 @@ const NEVER_MS = 2 ** 30
  * belongs to the editor.
  */
 export function runProgram(): Promise<never> | undefined {
-  const args = ownArguments(getCallSites(2, { sourceMap: false })[1]?.scriptName)
+  // An old Node lacks `getCallSites`. `openSession` says which version is needed.
+  if (nodeVersionProblem() !== null) return undefined
+  const args = ownArguments(util.getCallSites(2, { sourceMap: false })[1]?.scriptName)
   if (args !== null) registerProgram(args)
   // Links and file names also reach the command line, so only an argument that matches exactly
   // counts.
