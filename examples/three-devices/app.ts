@@ -3,7 +3,7 @@
  * logs in on the first one, and adds the others with a ticket. Then all of them share the login.
  */
 
-import { hostname } from "node:os"
+import { homedir, hostname } from "node:os"
 import { createInterface } from "node:readline"
 
 import {
@@ -22,7 +22,7 @@ const {
   HOST = "0.0.0.0",
   ISSUER = "",
   NAME = hostname(),
-  PROFILE = "login",
+  PROFILE = `${process.env["SNAP_USER_COMMON"] ?? homedir()}/.three-devices`,
 } = process.env
 const device = { profile: PROFILE, name: NAME, key: "file" } as const
 const listen = [`${HOST}:0`]

@@ -36,7 +36,7 @@ function device(program: string) {
     onTestFinished(() => void running.child.kill("SIGKILL"))
     return running
   }
-  return { profile: join(place, "login"), run }
+  return { profile: join(place, ".my-app/login"), run }
 }
 
 test("the README's program pairs two devices, and each then works while the other is off", async () => {
@@ -45,12 +45,12 @@ test("the README's program pairs two devices, and each then works while the othe
   execFileSync("git", ["init", "--quiet", "--bare", storage])
   const program = (blocks("ts", ["README.md"])[0]?.text ?? "")
     .replaceAll(/https:\/\/(?:login|api)\.example\.com/g, as.issuer)
-    .replace("my-app", as.clientId)
+    .replace('"my-app"', JSON.stringify(as.clientId))
     .replace("git@example.com:me/quorate.git", storage)
   const [first, second] = [device(program), device(program)]
   const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
   await expect(second.run([], "typo")).rejects.toMatchObject(failsWith("this isn't a ticket"))
-  expect(program.trim().split("\n").length).toBeLessThanOrEqual(20)
+  expect(program.trim().split("\n").length).toBeLessThanOrEqual(22)
 
   const inviting = first.run(["invite"])
   const ticket = await new Promise<string>((resolve, reject) => {
@@ -60,7 +60,7 @@ test("the README's program pairs two devices, and each then works while the othe
     inviting.then(({ stdout }) => reject(new Error(stdout)), reject)
   })
   expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
-  expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/\n200\n$/) })
+  expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/works alone now\n200\n$/) })
 
   expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
   for (const { profile, run } of [second, first]) {
