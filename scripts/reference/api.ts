@@ -28,8 +28,9 @@ const TASKS: Readonly<Record<string, string>> = {
     TokenTarget TargetSession requestHeaders RequestLine`,
   Logins: `session.login session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
     TokenResponse LogoutOptions LoginEnd`,
-  Status: `describeStage StageDescription ClusterStatus Stage MemberStatus IfClosed SessionEvent
-    AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language Reason`,
+  Status: `describeStage StageDescription StageAction ClusterStatus Stage MemberStatus IfClosed
+    SessionEvent AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
+    Reason`,
   "Custom pairing": `session.leaveTicket session.admitMember joinCluster JoinClusterOptions Joined
     Inviter prepareJoin JoinOptions Joining Newcomer`,
   "Sessions without a profile": `GatewaySessionOptions FollowerSessionOptions FollowedTool

@@ -3,14 +3,15 @@
  * stages themselves are derived by core/status/status.ts.
  */
 
-import { BAD_NEWS_AFTER_MS, isBadNews } from "../core/status/bad-news.ts"
 import {
   type CallerWait,
   deriveStage,
-  type Stage,
+  isWaiting,
   type DerivedStage,
   type StageView,
 } from "../core/status/status.ts"
+import type { Stage } from "../core/status/stage.ts"
+import { WaitTimer } from "../core/status/wait.ts"
 import { WaitingCallers } from "./login/waiting-callers.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Demand, LockNumber } from "../core/refresh/types.ts"
@@ -20,24 +21,23 @@ import type { Clock } from "../core/ports/clock.ts"
  * All inputs of a stage except since when the refresh lock is held and callers wait, which is
  * remembered here.
  */
-export interface StageInput extends Omit<StageView, "callerWait" | "lockSinceMs"> {
-  /** See `ReplicatedLog.failoverLeftMs`. @defaultValue 0 */
-  readonly failoverLeftMs?: number | undefined
-}
+export type StageInput = Omit<StageView, "callerWait" | "lockSinceMs" | "waitSinceMs">
 
 export interface StageSince extends DerivedStage {
   /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
   readonly sinceMs: number
+  /** See `ClusterStatus.waitingSince`. */
+  readonly waitingSince?: number | undefined
 }
 
-/** An election among connected voters is routine, so it isn't shown as the loss of the quorum. */
-function stageDespiteFailover(view: StageView, failoverLeftMs = 0): DerivedStage {
-  const stage = deriveStage(view)
-  if (stage.cause !== "no_quorum" || failoverLeftMs === 0) return stage
-  const afterElection = deriveStage({ ...view, quorum: true })
-  if (isBadNews(afterElection)) return stage
-  const untilMs = Math.min(afterElection.untilMs ?? Infinity, view.wallMs + failoverLeftMs)
-  return { ...afterElection, untilMs }
+/**
+ * An event ends the calls that wait, so bad news is announced only after it has lasted this long
+ * (ms). A member that catches up passes through old states within a moment.
+ */
+const BAD_NEWS_AFTER_MS = 250
+
+function isBadNews({ stage }: DerivedStage): boolean {
+  return stage === "connecting" || stage === "relogin"
 }
 
 export interface StatusChangesOptions {
@@ -55,6 +55,8 @@ export class StatusChanges {
   readonly #token: () => CurrentToken | null
   readonly #changed: () => void
   readonly #callers = new WaitingCallers()
+  readonly #wait: WaitTimer
+  #epoch = 0
   #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
   /** `sinceMs` is on the monotonic clock. */
   #lock: { readonly number: LockNumber; readonly sinceMs: number } | null = null
@@ -68,6 +70,7 @@ export class StatusChanges {
 
   constructor({ changed, clock, readInput, token }: StatusChangesOptions) {
     this.#clock = clock
+    this.#wait = new WaitTimer(clock)
     this.#readInput = readInput
     this.#token = token
     this.#changed = changed
@@ -107,14 +110,28 @@ export class StatusChanges {
     this.rememberLock(watched)
     const { wallMs } = watched
     const openMs = this.#lock === null ? 0 : this.#clock.nowMs() - this.#lock.sinceMs
-    const derived = stageDespiteFailover(
-      { ...watched, callerWait: this.#callerWait(wallMs), lockSinceMs: wallMs - openMs },
-      watched.failoverLeftMs,
+    const view = { ...watched, callerWait: this.#callerWait(wallMs), lockSinceMs: wallMs - openMs }
+    const waitedMs = this.#waitedMs(view)
+    const derived = deriveStage(
+      waitedMs === null ? view : { ...view, waitSinceMs: wallMs - waitedMs },
     )
     const lastStage = this.#lastStage
     const sinceMs = lastStage?.stage === derived.stage ? lastStage.sinceMs : this.#clock.wallMs()
     this.#lastStage = { stage: derived.stage, sinceMs }
-    return { ...derived, sinceMs }
+    // With a quorum, an ended login waits only for the user.
+    if (waitedMs === null || (derived.stage === "relogin" && view.quorum))
+      return { ...derived, sinceMs }
+    return { ...derived, sinceMs, waitingSince: Math.round(this.#clock.wallMs() - waitedMs) }
+  }
+
+  /** Returns null if there is nothing to wait for. */
+  #waitedMs(view: StageView): number | null {
+    const { callerWait, state, wallMs } = view
+    const isNewLogin = this.#lastStage?.stage === "relogin" && state.epoch !== this.#epoch
+    this.#epoch = state.epoch
+    const waits = isWaiting(view, this.#wait.isRunning)
+    if (isNewLogin || !waits) this.#wait.stop()
+    return waits ? Math.max(this.#wait.run(), wallMs - (callerWait?.sinceMs ?? wallMs)) : null
   }
 
   /**

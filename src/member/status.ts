@@ -4,6 +4,7 @@
  */
 
 import { omitUndefined } from "../core/base/defined.ts"
+import { tryOrNull } from "../core/base/errors.ts"
 import { expiryDateMs } from "../core/base/expiry.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
@@ -24,6 +25,7 @@ import {
   possibleTokenSenders,
 } from "../core/refresh/state/members.ts"
 import { refreshesWithoutQuorum } from "../core/status/fail-fast.ts"
+import type { StageCause } from "../core/status/stage.ts"
 import { loginExpiryFields } from "../core/status/status.ts"
 import type { ClusterState, ClockReadings, MemberId } from "../core/refresh/types.ts"
 import {
@@ -89,7 +91,7 @@ export interface LoginView {
  */
 export function loginStatus(
   { at, planner, server, stateMachine }: LoginView,
-  { cause, isEnding = false, sinceMs, stage, takeoverAdvised }: StageSince,
+  { cause, isEnding = false, sinceMs, stage, takeoverAdvised, waitingSince }: StageSince,
   token: CurrentToken | null,
   settings: ProviderSettings | null,
   nextMs: number | null,
@@ -106,7 +108,7 @@ export function loginStatus(
   const isOver = stage === "relogin" || nextMs === null
   return {
     ...loginFactsForStatus(token),
-    ...omitUndefined({ server: address, takeoverAdvised }),
+    ...omitUndefined({ server: address, takeoverAdvised, waitingSince }),
     stage,
     cause,
     since: sinceMs,
@@ -178,6 +180,7 @@ export function loginStage(
 
 export class StatusReport {
   readonly #options: StatusReportOptions
+  #written: { readonly at: string; readonly state: ClusterState | null } | null = null
 
   constructor(options: StatusReportOptions) {
     this.#options = options
@@ -263,8 +266,8 @@ export class StatusReport {
     const hasAppliedTerm =
       term > 0 && replicatedLog.appliedTerm === term && replicatedLog.parts.backlog.isEmpty
     // Until the log has the user's logout, an election can bring no login that this device serves.
-    const isLoggingOut = !login.localLogout.isOrdered && !replicatedLog.isStarting
-    const isCurrent = hasAppliedTerm || isLoggingOut
+    const isLoggingOut = !login.localLogout.isOrdered
+    const isCurrent = hasAppliedTerm || (isLoggingOut && !replicatedLog.isStarting)
     const policy = stateMachine.state.provider?.settings.replayPolicy
     const view = this.#view()
     return {
@@ -272,7 +275,8 @@ export class StatusReport {
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum(),
-      failoverLeftMs: replicatedLog.failoverLeftMs,
+      isLoggingOut,
+      endedOnDisk: () => this.#endedOnDisk(),
       caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
@@ -286,6 +290,32 @@ export class StatusReport {
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
       reachable: this.#isThere,
     }
+  }
+
+  /** See `StageView.endedOnDisk`. */
+  #endedOnDisk(): StageCause {
+    const { login, membership, replicatedLog } = this.#options
+    const { localLogout, loginRunner } = login
+    if (!localLogout.isOrdered) return "logged_out"
+    if (replicatedLog.expectsQuorum || membership.rejoin.waitsToRejoin) return null
+    const [inUse, written] = [this.#stateInUse(), this.#writtenState()]
+    if (written === null || written.epoch === 0) return null
+    if (written.pair === null || localLogout.verdict(written) !== "serve")
+      return inUse.pair === null ? "logged_out" : null
+    const isInUse = written.epoch === inUse.epoch && loginRunner.planner.uncommittedPair === null
+    return isInUse ? (written.dead?.cause ?? null) : null
+  }
+
+  /** Reads the disk once for each end of the log. Null if it can't be read. */
+  #writtenState(): ClusterState | null {
+    const { replicatedLog, runner } = this.#options
+    const { views } = replicatedLog.parts
+    const { applied, lastIndex, lastTerm } = runner.status
+    if (applied === lastIndex) return views.applied
+    const at = `${lastTerm}.${lastIndex}`
+    if (this.#written?.at !== at)
+      this.#written = { at, state: tryOrNull(() => views.written().state) }
+    return this.#written.state
   }
 
   #view(): LoginView {

@@ -95,8 +95,9 @@ export interface SessionDependencies extends TokenSessionParts {
     StandbySwitch,
     "createStandby" | "gaveUp" | "standbyTemplate" | "verifyStandby" | "wasSharedLoginRejected"
   >
-  /** Makes the shared login. If absent, its code is loaded when it is first needed. */
-  readonly interactiveLogin?: Pick<typeof InteractiveLogin, "logIn">
+  /** Makes the logins. If absent, its code is loaded when it is first needed. */
+  readonly interactiveLogin?: Pick<typeof InteractiveLogin, "logIn"> &
+    Partial<Pick<typeof InteractiveLogin, "logInStandby">>
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */
@@ -189,7 +190,8 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       signal.throwIfAborted(),
     )
     this.#refuseRemoved()
-    return isStored
+    // Given tokens may be older ones of the stored login, whose reuse would revoke it.
+    return isStored && (options.tokens !== undefined || !this.isNewLoginAdvised())
   }
 
   takeRedirect(url: string): boolean {
@@ -243,7 +245,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { standby } = this.status()
     if (options.ifNeeded === true && (standby === "ready" || standby === "active"))
       return this.getToken({ signal: options.signal })
-    const { logInStandby } = await awaitLazyImport(import("./login/log-in.ts"))
+    const logInStandby =
+      this.#parts.interactiveLogin?.logInStandby ??
+      (await awaitLazyImport(import("./login/log-in.ts"))).logInStandby
     const dependencies = { coordinator, fallback, inbox: this.#inbox, queue: this.#answers }
     return publicToken(
       await logInStandby(this.#untilClosed(options), dependencies),

@@ -32,7 +32,7 @@ export type {
   IfClosed,
   MemberStatus,
 } from "../core/ports/coordinator.ts"
-export type { Stage } from "../core/status/status.ts"
+export type { Stage } from "../core/status/stage.ts"
 export type { LoginEnd } from "../core/ports/redirect.ts"
 export type { TakeOverPreview } from "../core/status/takeover-risk.ts"
 export type { TokenTarget } from "../core/oauth/targets.ts"
@@ -176,9 +176,10 @@ export interface Session {
   /**
    * Calls {@link login} unless a usable login is stored. With a stored login it uses no network, so
    * call it at each start. A revoked grant is noticed only at the next refresh: call it again when
-   * `getToken` throws `LOGIN_REQUIRED`. With `standby`, it then also prompts for a standby login,
-   * but only where the status advises one: never on a single device, beside a witness, or at a
-   * server that allows one grant.
+   * `getToken` throws `LOGIN_REQUIRED`. It also prompts if there is no valid token and the server's
+   * rejection suggests a new login. The old one stays until that has succeeded. With `standby`, it
+   * then also prompts for a standby login, but only where the status advises one: never on a single
+   * device, beside a witness, or at a server that allows one grant.
    *
    * @throws the errors of {@link login}; QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if this device
    *   has never received the login and can't reach its cluster; `LOGIN_REQUIRED` through a gateway.

@@ -67,15 +67,19 @@ test("listeners are notified when the token ends and when a wait has become too 
   expect(scheduler.pending).toBe(0)
 })
 
-test("an attempt that takes too long is reported, counted from when this member saw its refresh lock", () => {
+test("an attempt that takes too long is reported, counted from the start of the wait", () => {
   const { scheduler, see, told } = setting(-60_000, state(LOGIN))
   see({ needsRefresh: true })
-  scheduler.runFor(5_000)
+  scheduler.runFor(3_000)
   see({ state: state(LOGIN, lock()) })
 
   scheduler.runFor(20_000)
 
-  expect(told).toEqual(["0 refreshing -", "20250 connecting slow_answer"])
+  expect(told).toEqual([
+    "0 refreshing -",
+    "5250 connecting token_pending",
+    "14250 connecting slow_answer",
+  ])
 })
 
 test("a member whose clock is put forward by four hours does not ask for a login because of a refresh lock that has just begun", () => {
@@ -100,7 +104,7 @@ test("a stage that passes within a moment, as after a wake-up, is not reported",
   scheduler.runFor(1_000)
   see({ quorum: false })
 
-  scheduler.runFor(1_000)
+  scheduler.runFor(5_000)
 
   expect(told).toEqual(["0 refreshing -", "1450 connecting no_quorum"])
   expect(scheduler.pending).toBe(0)

@@ -107,22 +107,19 @@ test("a caller that changes or freezes its status causes no new one", async () =
   expect(session.status()).toBe(status)
 })
 
-test("after a start, the user is asked for another device only once the search is over", () => {
-  const cutOff = {
-    ...INITIAL_CLUSTER_STATUS,
-    stage: "ready",
-    cause: "no_quorum",
-    stopsAt: 9,
-  } as const
-  vi.useFakeTimers()
-  onTestFinished(() => void vi.useRealTimers())
-  const coordinator = { status: () => cutOff, watchStatus: () => () => {} }
-  const feed = new StatusFeed({ clock: systemClock, coordinator, startingMs: 5_000 })
-  const events: ClusterStatus[] = []
-  feed.subscribe((status) => events.push(status))
+test("a full disk is the one explanation while the member is opened again and again", () => {
+  let status: ClusterStatus = INITIAL_CLUSTER_STATUS
+  const coordinator = { status: () => status, watchStatus: () => () => {} }
+  const feed = new StatusFeed({ clock: systemClock, coordinator })
 
-  expect(describeStage(feed.current())).toMatchObject({ title: "Ready", action: null })
-  vi.runAllTimers()
-
-  expect(events).toEqual([cutOff])
+  for (const cause of ["store_full", "host_lost", "starting", "no_quorum"]) {
+    status = { ...status, cause }
+    expect(describeStage(feed.current()).text).toBe(
+      "The disk is full. Free some space on the disk.",
+    )
+  }
+  status = { ...status, storageWitness: "disk_full" }
+  expect(feed.current().cause).toBe("store_full")
+  status = { ...status, stage: "ready", cause: null, quorum: true }
+  expect(feed.current().cause).toBeNull()
 })

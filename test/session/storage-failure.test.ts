@@ -40,6 +40,8 @@ test("the banner names the problem of the storage witness, and has no button", (
   expect(describeStage({ ...WITHOUT_STORAGE, storageWitness: "unreachable" })).toEqual({
     silent: false,
     title: "The storage witness can't be used",
+    text: expect.stringContaining("respond. Check the network"),
+    actions: [],
     detail: "this device can't use the storage witness: the storage doesn't respond",
     action: "Check the network and the URL.",
   })

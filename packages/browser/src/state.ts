@@ -133,6 +133,7 @@ const status = shape<Status>({
   since: finite,
   expiresAt: orNull(finite),
   stopsAt: maybe(finite),
+  waitLength: maybe(text),
   copied: maybe(flag),
   standby: maybe(text),
   standbyRisk: maybe(text),
@@ -162,6 +163,7 @@ function statusInEvent(value: unknown): Status {
     (seconds) => (typeof seconds === "number" ? seconds * 1_000 : seconds),
   )
   const advice = {
+    waitLength: from["wait_length"],
     standbyRisk: from["standby_risk"],
     storageWitness: from["storage_witness"],
     storageWitnessDetail: from["storage_witness_detail"],

@@ -86,7 +86,7 @@ test("a session can be opened before its gateway runs, and reports that the gate
   await one.gateway.close()
   const session = await through(one)
 
-  expect(session.status()).toMatchObject({ stage: "connecting", cause: "gateway_lost" })
+  expect(session.status()).toMatchObject({ stage: "retrying", cause: "gateway_lost" })
   const waiting = session.getToken()
   const place = parseListenAddress(new URL(url).host)
   if (place === null) throw new Error("no place")

@@ -17,6 +17,8 @@ export const OWN_CAUSES = {
   logged_out: ["logged_out"],
   stuck: ["stuck"],
   login_awaited: ["login_awaited"],
+  provider_replaced: ["provider_replaced"],
+  app_outdated: ["app_outdated"],
   removed: ["removed"],
   restored: ["restored"],
   false_state: ["false_state"],

@@ -5,7 +5,7 @@
  */
 
 import type { ClusterStatus } from "../ports/coordinator.ts"
-import type { OwnCause } from "../refresh/causes.ts"
+import { type OwnCause, parseCause } from "../refresh/causes.ts"
 import { areQuorum, isReachable } from "../refresh/votes.ts"
 
 /**
@@ -26,6 +26,8 @@ export interface ClusterFacts {
   readonly hasOtherFault: boolean
   /** True if the member knows of a logout. One that has just started waits for a leader first. */
   readonly isLoggedOut: boolean
+  /** True if the server has rejected the login, and there is no quorum for a new one. */
+  readonly isRejectedAlone?: boolean
 }
 
 export type MemberReport = Pick<
@@ -47,14 +49,16 @@ const CLUSTER_CAUSES: ReadonlySet<string> = new Set<OwnCause>([
 ])
 
 export function clusterFacts(report: MemberReport): ClusterFacts {
-  const { cause, members } = report
+  const { cause, members, quorum, stage } = report
+  const isRejectedAlone = stage === "relogin" && !quorum && parseCause(cause ?? "").type !== "own"
   return {
     state: sharedStateOf(report),
     isInMinority: !areQuorum(members, isReachable),
     isFullPeer:
       members.length > 1 && members.some(({ capability, self }) => self && capability === "full"),
-    hasOtherFault: cause !== null && !CLUSTER_CAUSES.has(cause),
-    isLoggedOut: cause === "logged_out",
+    hasOtherFault: cause !== null && !CLUSTER_CAUSES.has(cause) && !isRejectedAlone,
+    isLoggedOut: stage === "relogin" && cause === "logged_out",
+    isRejectedAlone,
   }
 }
 

@@ -156,6 +156,8 @@ function reportOf(state: SwitchState, facts: SwitchFacts): Decision["report"] {
   if (standby?.canRefresh === true) return SERVES[state] === "standby" ? "active" : "ready"
   const wouldHelp = isCutOff(cluster) && cluster.isFullPeer && !cluster.hasOtherFault
   if (!mayOffer || !wouldHelp) return null
+  // These calls fail without a wait.
+  if (cluster.isRejectedAlone === true && lacksToken) return "needed"
   const hasFailed = wait !== null && (wait.hasFailed || wait.waitedMs >= ASK_USER_AFTER_MS)
   const isOver =
     state === "exhausted" || (state === "stranded" && (hasFailed || isLockedOut(facts)))

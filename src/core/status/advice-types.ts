@@ -1,7 +1,7 @@
 /** What `advise` reads and returns. */
 
 import type { Capability, MemberId } from "../refresh/types.ts"
-import type { Stage } from "./status.ts"
+import type { Stage } from "./stage.ts"
 import type { Reason } from "./texts.ts"
 
 /** The parts of a status that describe its stage. Any `ClusterStatus` fits. */
@@ -16,6 +16,8 @@ export interface StageStatus {
   readonly since?: number | undefined
   /** See `ClusterStatus`. */
   readonly stopsAt?: number | undefined
+  /** See `ClusterStatus`. */
+  readonly waitLength?: string | undefined
   /** See `ClusterStatus`. */
   readonly takeoverAdvised?: boolean | undefined
   /** See `ClusterStatus`. */
@@ -61,6 +63,8 @@ export interface AdviceStatus extends StageStatus {
   readonly quorum?: boolean | undefined
   readonly leader?: MemberId | null | undefined
   readonly callers?: readonly MemberId[] | undefined
+  readonly distrusted?: readonly MemberId[] | undefined
+  readonly missingScope?: string | undefined
   readonly singleGrant?: boolean | undefined
   readonly restoredFrom?: number | undefined
   readonly inDoubtSince?: number | null | undefined
@@ -121,6 +125,8 @@ export type Step =
 export type Precaution =
   /** A witness, or else a standby login if `allowsStandby`. */
   | { readonly type: "add-fallback"; readonly allowsStandby: boolean }
+  /** A new login, because the application wants permissions that this one didn't request. */
+  | { readonly type: "grant-scope"; readonly scope: string }
   /** Only if the user confirms that this device replaces `devices`, as after a reinstall. */
   | {
       readonly type: "remove-replaced"

@@ -9,12 +9,12 @@
 import type { StatusMeaning } from "../oauth/answers/http-status.ts"
 import { textOfKind } from "../oauth/servers/refusals.ts"
 import type { RefusalReason } from "../oauth/types.ts"
-import { parseCause } from "../refresh/causes.ts"
+import { needsUser, parseCause } from "../refresh/causes.ts"
 import type { Capability } from "../refresh/types.ts"
 import type { Advice, AdviceStatus, Circumstances, StageStatus, Step } from "./advice-types.ts"
 import { allowsStandbyLogin, isThirdDevice, storageProblemOf, whenAlone } from "./alone.ts"
 import { isFull, isVoter, mayRefresh, namesOf, otherDevices } from "./devices.ts"
-import type { Stage } from "./status.ts"
+import type { Stage } from "./stage.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
 
@@ -27,7 +27,9 @@ export function advise(status: AdviceStatus, circumstances: Circumstances = {}):
   const precautions = whenAlone(status, circumstances).precautions.filter(
     ({ type }) => !isTold || type !== "fix-storage",
   )
-  return { reason, storageProblem, steps, precautions }
+  const { missingScope: scope } = status
+  const grants = scope === undefined ? [] : [{ type: "grant-scope", scope } as const]
+  return { reason, storageProblem, steps, precautions: [...grants, ...precautions] }
 }
 
 /**
@@ -57,7 +59,7 @@ export function advisePage(status: StageStatus): Advice {
 export function afterWaiting<T extends AdviceStatus>(status: T): T {
   if (status.stage === "relogin") return status
   const cause = status.cause ?? (status.quorum === false ? "no_quorum" : null)
-  return { ...status, stage: "connecting", cause }
+  return { ...status, stage: "connecting", cause, waitLength: undefined }
 }
 
 /** Returns whether a standby login is advised: to get a token now, or to be prepared. */
@@ -81,6 +83,7 @@ export function reasonOf(stage: Stage, code: string): Reason {
   const cause = parseCause(code)
   if (cause.type === "own") return cause.group
   if (cause.type === "target-refused") return "transient"
+  if (needsUser(code)) return "second_factor"
   if (cause.type === "refusal") return REASON_OF_REFUSAL[cause.reason]
   if (stage === "relogin") return "login_ended"
   switch (cause.type) {
@@ -110,7 +113,7 @@ const REASON_OF_STATUS: Readonly<Record<StatusMeaning, Reason>> = {
   busy: "busy",
   "not-there": "not_there",
   refused: "unclear_refusal",
-  forbidden: "unclear_refusal",
+  forbidden: "refused_here",
   "unclear-refusal": "unclear_refusal",
   "server-failed": "server_failed",
   redirected: "redirected",
@@ -121,6 +124,8 @@ const NEEDS_LOGIN: ReadonlySet<Reason | null> = new Set([
   "never_logged_in",
   "logged_out",
   "login_ended",
+  "provider_replaced",
+  "second_factor",
 ])
 
 function reasonFor(status: AdviceStatus): Reason | null {
@@ -174,6 +179,8 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
   if (reason === "in_doubt" && isTooEarly) return toLogIn
   if (reason === "in_doubt" || reason === "holder_away") return [...toLogIn, { type: "take-over" }]
   if (toLogIn.length > 0) return toLogIn
+  const holders = reason === "token_pending" ? absentHolders(status) : []
+  if (holders.length > 0) return [{ type: "open-holder", devices: holders }]
   if (reason === "no_quorum") return stepsWithoutQuorum(status)
   if (reason === "restored") return stepsAfterRestore(status)
   if (reason === "removed") return [{ type: "join-again" }]

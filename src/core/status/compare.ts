@@ -12,6 +12,7 @@ const TIMES: ReadonlySet<string> = new Set([
   "nextAttemptAt",
   "since",
   "stopsAt",
+  "waitingSince",
 ])
 const SAME_TIME_MS = 1_000
 

@@ -14,9 +14,12 @@ import {
 import {
   causeInSentence,
   describePageStage,
+  describeStage,
   describeStorageFailure,
   reasonOf,
   type StageDescription,
+  type StageStatus,
+  textOf,
 } from "./describe.ts"
 import { type OwnTexts, type Reason, pageTexts, stageTexts } from "./texts.ts"
 
@@ -82,6 +85,13 @@ const SETUP_PROBLEMS: readonly Reason[] = [
  */
 const ERRORS_NOT_SHOWN: ReadonlySet<string> = new Set(["CLOSED", "PENDING_REFRESH", "AbortError"])
 
+/** Their texts advise a login, although their kind is another. */
+const ERRORS_OF_LOGIN: ReadonlySet<string> = new Set([
+  "LOGIN_FAILED",
+  "NO_BROWSER",
+  "TARGET_REFUSED",
+])
+
 /** After these errors the session still waits for a token. */
 const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_TOKEN"])
 
@@ -91,11 +101,27 @@ const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_
  * system error code is used, such as `ECONNREFUSED`.
  */
 export function describeError(error: unknown, own: OwnTexts = {}): StageDescription {
-  const description = describePageError(error, own)
-  const { problem } = factsOf(error) ?? {}
+  const known = factsOf(error)
+  const status = known && (statusBehind(known) ?? statusWithSameRemedy(known))
+  const actions = status === null ? [] : describeStage(status, own).actions
+  const description = { ...describePageError(error, own), actions }
+  const { problem } = known ?? {}
   const texts = stageTexts("en", own)
   if (problem === undefined || !Object.hasOwn(texts.storageProblems, problem)) return description
-  return { ...description, ...describeStorageFailure(problem, texts) }
+  const failure = describeStorageFailure(problem, texts)
+  return { ...description, ...failure, text: textOf(failure, texts) }
+}
+
+function statusBehind({ code, kind, statusCause: cause }: ErrorFacts): StageStatus | null {
+  const stage = kind === "login" || code === "NOT_A_MEMBER" ? "relogin" : "connecting"
+  return cause === undefined ? null : { stage, cause, suspects: [], members: [] }
+}
+
+function statusWithSameRemedy(error: ErrorFacts): StageStatus | null {
+  const title = titleOfError(error)
+  if (title === "failed" && !ERRORS_OF_LOGIN.has(error.code)) return null
+  const cause = title === "removed" ? "removed" : "logged_out"
+  return { stage: "relogin", cause, suspects: [], members: [] }
 }
 
 /**
@@ -105,12 +131,10 @@ export function describeError(error: unknown, own: OwnTexts = {}): StageDescript
 export function describePageError(error: unknown, own: OwnTexts = {}): StageDescription {
   const known = factsOf(error)
   const texts = pageTexts("en", own)
-  const { statusCause } = known ?? {}
-  if (known !== null && statusCause !== undefined) {
-    const isOver = known.kind === "login" || known.code === "NOT_A_MEMBER"
-    const stage = isOver ? "relogin" : "connecting"
-    const why = describePageStage({ stage, cause: statusCause, suspects: [], members: [] }, own)
-    return isOver || ERRORS_WHILE_WAITING.has(known.code)
+  const status = known && statusBehind(known)
+  if (known !== null && status !== null) {
+    const why = describePageStage(status, own)
+    return status.stage === "relogin" || ERRORS_WHILE_WAITING.has(known.code)
       ? why
       : { ...why, title: texts.titles.failed }
   }
@@ -120,12 +144,13 @@ export function describePageError(error: unknown, own: OwnTexts = {}): StageDesc
   const reason = known === null ? foreignReason(causes, cause) : ownReason(known)
   const silent = ERRORS_NOT_SHOWN.has(known?.code ?? causes[0]?.name ?? "") && reason !== "late"
   const fill = (text: string): string => text.replaceAll("{code}", causeInSentence(cause))
-  return {
+  const banner = {
     silent,
     title: texts.titles[titleOfError(known)],
     detail: reason === null || silent ? null : fill(texts.details[reason]),
     action: reason === null || silent ? null : texts.actions[reason],
   }
+  return { ...banner, text: textOf(banner, texts), actions: [] }
 }
 
 function titleOfError(error: ErrorFacts | null): "failed" | "login" | "relogin" | "removed" {

@@ -6,8 +6,10 @@
  */
 
 import { sanitizeLine } from "../base/errors.ts"
-import type { Advice, Precaution, StageStatus } from "./advice-types.ts"
+import { offeredActions, type StageAction } from "./actions.ts"
+import type { Advice, AdviceStatus, Precaution, StageStatus } from "./advice-types.ts"
 import { advise, advisePage, advisesStandbyLogin } from "./advice.ts"
+import { actionsOfPrecaution, describeAction, standbyWarningOf } from "./describe-actions.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
 import {
   type AllStageTexts,
@@ -18,7 +20,8 @@ import {
 } from "./texts.ts"
 import { areQuorum, isReachable } from "../refresh/votes.ts"
 
-export type { StageStatus }
+export type { StageAction, StageStatus }
+export { standbyWarningOf }
 export { reasonOf } from "./advice.ts"
 
 export interface StageDescription {
@@ -29,6 +32,10 @@ export interface StageDescription {
   readonly silent: boolean
   /** The main line of a banner. */
   readonly title: string
+  /** Whole sentences to show below the title: the reason, and how it goes on. May be empty. */
+  readonly text: string
+  /** The buttons to show, the safest first. Empty in a web page, which is no member. */
+  readonly actions: readonly StageAction[]
   /** The reason for the stage. Null if there is nothing to explain. */
   readonly detail: string | null
   /** What the user can do. Null if nothing is needed. */
@@ -51,11 +58,14 @@ export interface StageDescription {
      * standby login), `fix-storage` (`storageWitness` in the status names the problem), `invite` (a
      * second device), `finish-setup` (keep the devices on), `meet` (have two devices on at once),
      * `stay-near` (the storage serves two other devices), or `remove-replaced` (an earlier
-     * installation of this device). Later releases may add codes.
+     * installation of this device). `grant-scope` asks for a login with more permissions. Later
+     * releases may add codes.
      */
     readonly code: Precaution["type"]
     /** Says what to do before this device needs it. */
     readonly text: string
+    /** The buttons for that text. Absent if there are none. */
+    readonly actions?: readonly StageAction[]
     /** With `remove-replaced`, the IDs to pass to `removeMember` if the user agrees. */
     readonly members?: readonly string[]
     /** Present if a standby login is one way to do that. */
@@ -65,6 +75,8 @@ export interface StageDescription {
   }
 }
 
+type Banner = Omit<StageDescription, "actions" | "text">
+
 /**
  * Describes a stage and its cause for the user. `own` may be incomplete, because later releases can
  * add texts.
@@ -72,12 +84,21 @@ export interface StageDescription {
 export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDescription {
   const texts = stageTexts("en", own)
   const advice = advise(status)
+  const banner = bannerOnDevice(status, advice, texts)
+  const isAsking = !isBrief(status) && (showsAction(status) || !banner.silent)
+  if (!isAsking) return { ...banner, text: textOf(banner, texts), actions: [] }
+  return {
+    ...banner,
+    text: textOf(banner, texts, outlookOf(status, advice, banner, texts)),
+    actions: offeredActions(status, advice).map((type) => describeAction(type, status, texts)),
+  }
+}
+
+function bannerOnDevice(status: StageStatus, advice: Advice, texts: AllStageTexts): Banner {
   const banner = bannerOf(status, advice, texts)
   if (banner.button !== undefined) return banner
-  const {
-    precautions: [first],
-    storageProblem,
-  } = advice
+  const storageProblem = isBrief(status) ? null : advice.storageProblem
+  const first = advice.precautions.find(({ type }) => type !== "fix-storage" || !isBrief(status))
   return {
     ...banner,
     ...(storageProblem !== null && {
@@ -88,15 +109,42 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   }
 }
 
+/** Joins the detail, which is a fragment, with the sentences that follow it. */
+export function textOf(
+  { action, detail }: Pick<Banner, "action" | "detail">,
+  { fullStop }: PageTexts,
+  more: string | null = null,
+): string {
+  const stop = fullStop.trimEnd()
+  const reason = detail && capitalized(detail) + stop
+  return [reason, action, more].filter(Boolean).join(fullStop.slice(stop.length))
+}
+
+/** Says what the action depends on, or when quorate goes on if there is none. */
+function outlookOf(
+  { nextAttemptAt, since, stage, storageWitness }: AdviceStatus,
+  { steps }: Advice,
+  { action, button }: Banner,
+  texts: AllStageTexts,
+): string | null {
+  if (action === null && nextAttemptAt != null)
+    return fill(texts.nextAttempt, { time: timeText(nextAttemptAt, since, "medium") })
+  const needsQuorum = steps.some((step) => step.type === "log-in" && step.needsQuorum)
+  const needsDevice = needsQuorum && storageWitness === undefined && button === undefined
+  return stage === "relogin" && needsDevice ? texts.loginNeedsQuorum : null
+}
+
 /** Describes a precaution for an application, without the button of a standby login. */
 export function adviceOf(
   status: StageStatus,
   precaution: Precaution,
   texts: AllStageTexts,
 ): NonNullable<StageDescription["advice"]> {
+  const actions = actionsOfPrecaution(status, precaution, texts)
   return {
     code: precaution.type,
     text: describePrecaution(status, precaution, texts),
+    ...(actions.length > 0 && { actions }),
     ...(precaution.type === "remove-replaced" && { members: precaution.ids }),
   }
 }
@@ -106,11 +154,13 @@ export function adviceOf(
  * witness can't be used, but leaves its setup and repair to the status on the gateway's device.
  */
 export function describePageStage(status: StageStatus, own: OwnTexts = {}): StageDescription {
-  return bannerOf(status, advisePage(status), pageTexts("en", own))
+  const texts = pageTexts("en", own)
+  const banner = bannerOf(status, advisePage(status), texts)
+  return { ...banner, text: textOf(banner, texts), actions: [] }
 }
 
-function bannerOf(status: StageStatus, advice: Advice, texts: PageTexts): StageDescription {
-  const detail = detailOf(status, advice, texts)
+function bannerOf(status: StageStatus, advice: Advice, texts: PageTexts): Banner {
+  const detail = isBrief(status) ? null : detailOf(status, advice, texts)
   if (status.standby === "needed" && advisesStandbyLogin(advice).now) {
     const holders = devicesOf(advice, "open-holder")
     const names = holders.length > 0 ? holders.join(texts.or) : devicesForQuorum(status, texts)
@@ -126,7 +176,7 @@ function bannerOf(status: StageStatus, advice: Advice, texts: PageTexts): StageD
   const silent = isSilent(status)
   const isEnding = silent && status.stopsAt !== undefined
   const title = isEnding
-    ? fill(texts.titles.ending, { time: timeText(status) })
+    ? fill(texts.titles.ending, { time: timeText(status.stopsAt, status.since) })
     : fill(texts.titles[titleOf(status, advice)], placeholdersOf(status, advice, texts))
   return {
     silent,
@@ -141,12 +191,20 @@ function isSilent({ stage }: StageStatus): boolean {
   return stage !== "connecting" && stage !== "relogin"
 }
 
-function showsAction(status: StageStatus): boolean {
-  return !isSilent(status) || status.stopsAt !== undefined
+/** See `wait.ts`. */
+function isBrief({ waitLength }: StageStatus): boolean {
+  return waitLength === "brief"
 }
 
-function titleOf({ stage }: StageStatus, advice: Advice): keyof AllStageTexts["titles"] {
-  if (stage === "connecting" && advice.storageProblem !== null) return "storage"
+function showsAction(status: StageStatus): boolean {
+  return !isBrief(status) && (!isSilent(status) || status.stopsAt !== undefined)
+}
+
+function titleOf(status: StageStatus, advice: Advice): keyof AllStageTexts["titles"] {
+  const { stage } = status
+  const needsLogin = advice.reason === "logged_out" || advice.reason === "second_factor"
+  if (stage === "connecting" && needsLogin) return "relogin"
+  if (stage === "connecting" && advice.storageProblem !== null && !isBrief(status)) return "storage"
   if (stage !== "relogin") return stage
   if (advice.reason === "removed") return "removed"
   if (advice.reason === "never_logged_in") return "login"
@@ -215,6 +273,8 @@ export function describePrecaution(
 ): string {
   if (precaution.type === "add-fallback")
     return precaution.allowsStandby ? texts.standbyAdvice : texts.witnessAdvice
+  if (precaution.type === "grant-scope")
+    return fill(texts.precautions[precaution.type], { scope: precaution.scope })
   if (precaution.type === "fix-storage") {
     const detail = capitalized(storageDetail(status, precaution.problem, texts))
     return `${detail}${texts.fullStop}${storageAction(precaution.problem, texts)}`
@@ -224,15 +284,6 @@ export function describePrecaution(
   return fill(texts.precautions[key], {
     device: devices.join(type === "meet" || type === "remove-replaced" ? texts.and : texts.or),
   })
-}
-
-/** Returns what the user should know before a standby login is created. */
-export function standbyWarningOf(
-  { standbyRisk }: Pick<StageStatus, "standbyRisk">,
-  texts: PageTexts = pageTexts(),
-): string {
-  if (standbyRisk === "suspected") return texts.suspectedWarning
-  return standbyRisk === "limit" ? texts.limitWarning : texts.standbyWarning
 }
 
 type Placeholders = Readonly<Record<string, string>>
@@ -275,7 +326,7 @@ function namesOf(members: StageStatus["members"]): readonly string[] {
 }
 
 function capitalized(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1)
+  return text.startsWith("quorate") ? text : text.charAt(0).toUpperCase() + text.slice(1)
 }
 
 const HALF_DAY_MS = 43_200_000
@@ -284,11 +335,11 @@ const HALF_DAY_MS = 43_200_000
  * Returns a time such as `13:01`, in this machine's time zone. Includes the date if the hour alone
  * could be misunderstood.
  */
-function timeText({ since = -Infinity, stopsAt = 0 }: StageStatus): string {
-  const dateStyle = stopsAt - since < HALF_DAY_MS ? undefined : "medium"
+function timeText(atMs = 0, sinceMs = -Infinity, timeStyle: "short" | "medium" = "short"): string {
+  const dateStyle = atMs - sinceMs < HALF_DAY_MS ? undefined : "medium"
   // The format is made here and not when the file is loaded, because that takes longer than most of
   // what a command does.
-  return new Intl.DateTimeFormat("en-GB", { dateStyle, timeStyle: "short" }).format(stopsAt)
+  return new Intl.DateTimeFormat("en-GB", { dateStyle, timeStyle }).format(atMs)
 }
 
 /**

@@ -3,9 +3,9 @@
  * has to change something first, or because the next attempt begins too late for this caller.
  */
 
-import type { CauseCode, ReplayPolicy } from "../oauth/types.ts"
+import type { ReplayPolicy } from "../oauth/types.ts"
 import { reasonOf } from "./advice.ts"
-import type { StageCause } from "./status.ts"
+import type { StageCause } from "./stage.ts"
 import { areQuorum, isReachable, type VotingMember } from "../refresh/votes.ts"
 import type { Reason } from "./texts.ts"
 
@@ -22,6 +22,7 @@ const PERMANENT_FAILURES: Readonly<Partial<Record<Reason, PermanentFailure>>> = 
   proof_needed: "refused",
   target_refused: "refused",
   unclear_refusal: "fault",
+  second_factor: "fault",
   refused_here: "fault",
   untrusted: "fault",
   other_host: "fault",
@@ -49,7 +50,7 @@ export function isFleetRecordUnreadable(cause: StageCause): boolean {
  * Classifies the cause of a failed attempt. Returns null if the failure is transient, so that a
  * retry may succeed.
  */
-export function permanentFailureOf(cause: CauseCode | StageCause): PermanentFailure | null {
+export function permanentFailureOf(cause: StageCause): PermanentFailure | null {
   if (isFleetRecordUnreadable(cause)) return "fault"
   return cause === null ? null : (PERMANENT_FAILURES[reasonOf("connecting", cause)] ?? null)
 }

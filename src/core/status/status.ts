@@ -3,9 +3,9 @@
  * `relogin`) and its cause. This happens on every read, from the present state. The texts are in
  * `texts.ts`.
  *
- * There are two rules. A member that may know less than its cluster never asks for a login. And a
- * user without a usable token learns within seconds that something is wrong, and what. A token that
- * a caller waits to replace counts as expired.
+ * There are two rules. A member that may know less than its cluster asks for a login only after it
+ * has searched for a quorum in vain. And a user without a usable token learns within seconds that
+ * something is wrong (`wait.ts`). A token that a caller waits to replace counts as expired.
  */
 
 import { meaningOfCause } from "../oauth/answers/http-status.ts"
@@ -13,11 +13,11 @@ import { kindOfCode } from "../oauth/servers/refusals.ts"
 import type { CauseCode } from "../oauth/types.ts"
 import type { CheckedCause, OwnCause } from "../refresh/causes.ts"
 import { causeForDisplay } from "../refresh/refusal-cause.ts"
-import { isStorageWitness } from "../refresh/state/member-id.ts"
 import { possibleTokenSenders } from "../refresh/state/members.ts"
 import { awaitsLogin } from "../refresh/state/recover.ts"
-import { isBadNews } from "./bad-news.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
+import type { Stage, StageCause } from "./stage.ts"
+import { EXPLAIN_MS, SILENT_MS } from "./wait.ts"
 import {
   type ClusterState,
   expiresAtMs,
@@ -25,15 +25,6 @@ import {
   type MemberId,
   type TokenPair,
 } from "../refresh/types.ts"
-
-/** The stages, in order of increasing severity. The first three need not be shown to the user. */
-export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogin"
-
-/**
- * A short identifier such as `no_quorum`, `in_doubt` or `invalid_grant`. Null if there is nothing
- * to explain.
- */
-export type StageCause = string | null
 
 /** The time in which callers can't use the token. See `member/login/waiting-callers.ts`. */
 export interface CallerWait {
@@ -58,6 +49,15 @@ export interface StageView {
   readonly needsRefresh: boolean
   /** Since when callers can't use the token, in ms since 1970. Absent if none has said so. */
   readonly callerWait?: CallerWait | undefined
+  /** Since when {@link isWaiting} holds, in ms since 1970. Absent if it doesn't. */
+  readonly waitSinceMs?: number | undefined
+  /**
+   * Returns why the login has ended according to this member's disk. Null if it hasn't, or if a
+   * quorum is about to say more.
+   */
+  readonly endedOnDisk?: (() => StageCause) | undefined
+  /** True if this device's user has logged out, and the log doesn't have that yet. */
+  readonly isLoggingOut?: boolean | undefined
   /** True if this member stopped because its store failed. */
   readonly stopped: boolean
   /** True if this member stopped because the others use a newer quorate. @defaultValue false */
@@ -120,15 +120,13 @@ export interface DerivedStage {
   readonly takeoverAdvised?: boolean | undefined
 }
 
-/** How many attempts are made before the user is told: the first one, and two after a failure. */
-const SILENT_ATTEMPTS = 3
+/** So many failures in the log show a lasting problem, even to a member that has just started. */
+const LASTING_FAILURES = 3
 /**
- * How long one of these attempts may take (ms). After the same time, another member may replace the
- * refresh lock of a silent holder if the replay policy allows it.
+ * How long a refresh may take before its lock holder is blamed (ms). After the same time, another
+ * member may replace the refresh lock of a silent holder if the replay policy allows it.
  */
-const SILENT_MS = 15_000
-/** The longest silent wait of a caller (ms). With the delay of bad news, it stays below 15 s. */
-const SILENT_WAIT_MS = 14_000
+const OVERDUE_LOCK_MS = 15_000
 /**
  * If the token has expired and it is still unclear after this time (ms) who has the next one, ask
  * the user for help.
@@ -157,20 +155,46 @@ export function loginExpiresSoon(
   return loginEndsAt - wallMs < SOON_MS
 }
 
+/**
+ * True if callers have no usable token and one is wanted, or if no token will follow this one.
+ *
+ * @param wasWaiting keeps a wait going between two attempts.
+ */
+export function isWaiting(view: StageView, wasWaiting: boolean): boolean {
+  const { callerWait, needsRefresh, state, wallMs } = view
+  if (callerWait !== undefined) return true
+  const { isEnding = false, stage } = stageOf(view)
+  if (stage === "ready") return isEnding
+  if (stage === "refreshing") return state.pair === null || wallMs >= expiresAtMs(state.pair)
+  return stage !== "retrying" || wasWaiting || needsRefresh || state.lock !== null
+}
+
 export function deriveStage(view: StageView): DerivedStage {
+  const { callerWait, waitSinceMs = callerWait?.sinceMs, wallMs } = view
+  const silentMs = (waitSinceMs ?? Infinity) + SILENT_MS
+  const derived = wallMs < silentMs ? stageOf(view) : stageAfterSilence(view, waitSinceMs ?? wallMs)
+  const untilMs = Math.min(
+    derived.untilMs ?? Infinity,
+    callerWait?.untilMs ?? Infinity,
+    wallMs < silentMs && derived.stage !== "relogin" ? silentMs : Infinity,
+  )
+  return { ...derived, untilMs: untilMs < Infinity ? untilMs : null }
+}
+
+function stageAfterSilence(view: StageView, sinceMs: number): DerivedStage {
   const derived = stageOf(view)
-  const { callerWait, state, wallMs } = view
-  if (callerWait === undefined) return derived
-  const changingAt = (atMs: number): number | null => {
-    const untilMs = Math.min(derived.untilMs ?? Infinity, callerWait.untilMs, atMs)
-    return untilMs < Infinity ? untilMs : null
-  }
-  const silentMs = callerWait.sinceMs + SILENT_WAIT_MS
-  if (isBadNews(derived)) return { ...derived, untilMs: changingAt(Infinity) }
-  if (wallMs < silentMs) return { ...derived, untilMs: changingAt(silentMs) }
-  const isSending = state.lock !== null && view.reachable(state.lock.holder)
-  const cause = derived.cause ?? (isSending ? "slow_answer" : "token_pending")
-  return { stage: "connecting", cause, untilMs: changingAt(Infinity) }
+  const { quorum, reachable, restored, state, stopped } = view
+  if (derived.stage === "relogin") return derived
+  const ended = quorum || stopped || restored === true ? null : (view.endedOnDisk?.() ?? null)
+  if (ended !== null) return stageNow("relogin", ended)
+  if (derived.stage === "connecting" || derived.isEnding === true) return derived
+  if (derived.cause !== null) return { ...derived, stage: "connecting" }
+  // Until then, a lock holder that has lost power may still look connected.
+  const blameMs = sinceMs + EXPLAIN_MS
+  if (view.wallMs < blameMs)
+    return stageNow("connecting", "token_pending", Math.min(derived.untilMs ?? Infinity, blameMs))
+  const isSending = state.lock !== null && reachable(state.lock.holder)
+  return stageNow("connecting", isSending ? "slow_answer" : "token_pending", derived.untilMs)
 }
 
 function stageOf(given: StageView): DerivedStage {
@@ -206,8 +230,11 @@ function canRenew({ mayResend, quorum, refreshesAlone, state, stopped }: StageVi
   return quorum || refreshesAlone === true
 }
 
-function startCause({ causeWithoutQuorum, quorum, restored, state }: StageView): StageCause {
+function startCause(view: StageView): StageCause {
+  const { causeWithoutQuorum, isLoggingOut, quorum, restored, state } = view
   if (restored === true) return "restored"
+  // The user sees this at once. Callers still wait, so that a short command passes the logout on.
+  if (isLoggingOut === true) return "logged_out"
   // A device that is alone decides in a moment, and others may have to be started first.
   const usual = state.members.length > 1 ? "no_quorum" : "starting"
   return quorum ? "starting" : (causeWithoutQuorum ?? usual)
@@ -235,8 +262,7 @@ function endedLogin({ state, quorum, caughtUp, stopped }: StageView): DerivedSta
   if (state.pair === null) {
     return stageNow("relogin", state.epoch > 0 ? "logged_out" : "never_logged_in")
   }
-  // There may be a new login on another device, and only a quorum knows. Without a quorum, a login
-  // here would fail anyway.
+  // There may be a new login on another device, and only a quorum knows.
   return state.dead !== null && quorum ? stageNow("relogin", state.dead.cause) : null
 }
 
@@ -345,8 +371,8 @@ function stageWhileWaiting<Code extends CauseCode>(
  * refresh.
  */
 function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): DerivedStage {
-  const silentMs = sinceMs + SILENT_MS
-  if (view.wallMs < silentMs) return stageDuringRetries(view, silentMs)
+  const overdueMs = sinceMs + OVERDUE_LOCK_MS
+  if (view.wallMs < overdueMs) return stageDuringRetries(view, overdueMs)
   if (view.reachable(holder)) return stageNow("connecting", view.state.lastFailure ?? "slow_answer")
   return stageWhileWaiting(view, "holder_away", sinceMs)
 }
@@ -358,9 +384,7 @@ function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): De
 function stageDuringRetries({ state }: StageView, untilMs: number | null): DerivedStage {
   const { failures, lastFailure: cause } = state
   if (cause === null) return stageNow("refreshing", null, untilMs)
-  // With a storage witness, the third attempt comes only after a minute.
-  const hasStorage = state.members.some(({ id }) => isStorageWitness(id))
-  const isFew = failures < SILENT_ATTEMPTS - (hasStorage ? 1 : 0)
+  const isFew = failures < LASTING_FAILURES
   const silent = isFew && !needsPause(cause) && permanentFailureOf(cause) === null
   return silent ? stageNow("retrying", cause, untilMs) : stageNow("connecting", cause, untilMs)
 }

@@ -11,6 +11,7 @@ export type StorageProblem =
   | "no_git"
   | "git_failed"
   | "failed_here"
+  | "disk_full"
   | "unknown_host"
   | "no_credentials"
   | "denied"
@@ -55,6 +56,7 @@ export const STORAGE_EN: StorageTexts = {
     "the attempt has failed on this device",
     "check its disk and its temporary folder, and see the log",
   ],
+  disk_full: ["the disk is full", "free some space on the disk"],
   unknown_host: [
     "SSH doesn't know the host's key, or the key has changed",
     "connect once with `ssh` as this user, and verify the key",
@@ -109,6 +111,7 @@ export const STORAGE_ZH: StorageTexts = {
   no_git: ["未安装 git", "请安装 git，并将其加入此程序的 PATH"],
   git_failed: ["git 运行失败", "请以此用户身份运行 `git ls-remote URL`，并解决它报告的问题"],
   failed_here: ["此次尝试在本设备上失败", "请检查磁盘和临时文件夹，并查看日志"],
+  disk_full: ["磁盘已满", "请释放一些磁盘空间"],
   unknown_host: ["SSH 不认识主机密钥，或密钥已更改", "请以此用户身份用 `ssh` 连接一次，并核对密钥"],
   no_credentials: [
     "没有存储桶的凭据",

@@ -27,8 +27,13 @@ export const EN = {
     never_logged_in: "nobody has logged in yet",
     logged_out: "you logged out, on this device or on another one",
     login_ended: "the server no longer accepts the login ({code})",
+    second_factor:
+      "the server asks for another step of authentication, such as a second factor ({code})",
     stuck: "a device that can't be reached may have refreshed the login",
     login_awaited: "a lost device still has the old login, so it isn't used any more",
+    provider_replaced: "this version of the application needs a new login",
+    app_outdated:
+      "another version of the application has moved the login to another server or client",
     removed: "it has left or was removed, or another machine uses a copy of its files",
     copied: "this disk is in use on another machine, too",
     restored: "this device's files were restored or copied, and may be out of date",
@@ -126,8 +131,12 @@ export const EN = {
     never_logged_in: "Log in.",
     logged_out: "Log in.",
     login_ended: "Log in.",
+    second_factor: "Log in.",
     stuck: "Log in.",
     login_awaited: "Log in.",
+    provider_replaced: "Log in.",
+    app_outdated: "Update this application.",
+    slow_answer: "Check the network.",
     removed: "Invite it again from another device.",
     restored: "If this login has another device, open it, so that the two connect once.",
     false_state: "Find out which program it runs, or remove it.",
@@ -174,7 +183,7 @@ export const EN = {
       "The server may be restarting. If this lasts, check the address of the issuer or token endpoint.",
     unclear_refusal: "Ask the provider. If the problem persists, log in again.",
     refused_here:
-      "Go back to your usual network, or connect your VPN. If the problem persists, log in again.",
+      "Go back to your usual network, or turn your VPN on or off. If the problem persists, log in again.",
     grant_refused:
       "At the provider, allow the client to use refresh tokens (grant type refresh_token).",
     request_refused:
@@ -223,14 +232,16 @@ export const EN = {
     "This device gets no new tokens while it can't reach your other devices. A storage witness, such as a private git repository, prevents that. So does a standby login.",
   witnessAdvice:
     "This device gets no new tokens while it can't reach your other devices. A witness, in a private git repository or on an always-on machine, prevents that; a standby login could log them out.",
+  fullStop: ". ",
   or: " or ",
   and: " and ",
 }
 
-/** What is said about a storage witness on its own device. Web pages don't load this. */
+/** What is said only on a member's own device. Web pages don't load this. */
 export const EN_SETUP = {
   /** The other things to do in advance. */
   precautions: {
+    "grant-scope": "This application needs more permissions ({scope}). Log in again to grant them.",
     invite: "The storage witness has no effect until a second device has joined.",
     "finish-setup":
       "The storage witness isn't set up yet. {device} needs its URL too, and has to stay on until the setup is done.",
@@ -248,5 +259,22 @@ export const EN_SETUP = {
   storageProblems: STORAGE_EN as StorageTexts,
   storageDetail: "this device can't use the storage witness: {cause}",
   storageAction: "{fix}.",
-  fullStop: ". ",
+  labels: {
+    login: "Log in",
+    "standby-login": "Log in on this device",
+    "take-over": "Take over",
+    join: "Join with a code",
+    remove: "Remove",
+    recover: "Recover",
+    retry: "Try now",
+  },
+  warnings: {
+    "take-over":
+      "If the login was refreshed in the meantime, this logs all your devices out, and you have to log in again.",
+    remove: "A removed device gets no more tokens until it is invited again.",
+    recover:
+      "Do this only if your other devices are permanently lost or were restored from a backup. If one of them has used the login in the meantime, you have to log in again.",
+  },
+  nextAttempt: "The next attempt is at {time}.",
+  loginNeedsQuorum: "Another of your devices has to be on for that.",
 }

@@ -23,8 +23,11 @@ export const ZH_HANS: typeof EN = {
     never_logged_in: "尚未有人登录",
     logged_out: "您已在此设备或另一台设备上退出登录",
     login_ended: "服务器不再接受此登录（{code}）",
+    second_factor: "服务器要求进一步验证身份，例如双重验证（{code}）",
     stuck: "登录可能已在一台无法连接的设备上续期",
     login_awaited: "丢失的设备仍持有旧登录，因此不再使用它",
+    provider_replaced: "此版本的应用需要重新登录",
+    app_outdated: "此应用的另一个版本已将登录迁移到其他服务器或客户端",
     removed: "它已退出或已被移除，或者另一台计算机正在使用它的文件副本",
     copied: "另一台计算机也在使用此磁盘的副本",
     restored: "此设备的文件是恢复或复制而来的，可能已过时",
@@ -113,8 +116,12 @@ export const ZH_HANS: typeof EN = {
     never_logged_in: "请登录。",
     logged_out: "请登录。",
     login_ended: "请登录。",
+    second_factor: "请登录。",
     stuck: "请登录。",
     login_awaited: "请登录。",
+    provider_replaced: "请登录。",
+    app_outdated: "请更新此应用。",
+    slow_answer: "请检查网络。",
     removed: "请在另一台设备上重新邀请它。",
     restored: "如果此登录还有其他设备，请将其打开，让两者连接一次。",
     false_state: "请检查该设备运行的程序，或将其移除。",
@@ -156,7 +163,7 @@ export const ZH_HANS: typeof EN = {
     proxy_invalid: "请写成 HTTPS_PROXY=http://HOST:PORT 或 https://HOST:PORT。",
     not_there: "服务器可能正在重启。如果问题持续，请检查签发者或令牌端点的地址。",
     unclear_refusal: "请询问服务提供方；如果一直如此，请重新登录。",
-    refused_here: "请回到平时使用的网络，或连接所在组织的 VPN；如果没有用，请重新登录。",
+    refused_here: "请回到平时使用的网络，或者开启或关闭 VPN；如果没有用，请重新登录。",
     grant_refused: "请在服务提供方处允许该客户端使用刷新令牌（授权类型 refresh_token）。",
     request_refused:
       "请重新登录：有些服务器会这样拒绝已失效的登录。如果一直如此，请询问服务提供方刷新请求需要什么内容。",
@@ -199,12 +206,14 @@ export const ZH_HANS: typeof EN = {
     "此设备无法连接其他设备时将得不到新令牌。存储见证节点（例如私有 git 仓库）可以避免这种情况，备用登录也可以。",
   witnessAdvice:
     "此设备无法连接其他设备时将得不到新令牌。见证节点（位于私有 git 仓库中或始终在线的设备上）可以避免这种情况；备用登录可能使其他设备退出登录。",
+  fullStop: "。",
   or: " 或 ",
   and: " 和 ",
 }
 
 export const ZH_HANS_SETUP: typeof EN_SETUP = {
   precautions: {
+    "grant-scope": "此应用需要更多权限（{scope}）。请重新登录以授予这些权限。",
     invite: "第二台设备加入后，存储见证节点才会起作用。",
     "finish-setup":
       "存储见证节点尚未设置完成。{device} 也需要它的 URL，并且在设置完成前必须保持开机。",
@@ -219,5 +228,21 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
   storageProblems: STORAGE_ZH,
   storageDetail: "此设备无法使用存储见证节点：{cause}",
   storageAction: "{fix}。",
-  fullStop: "。",
+  labels: {
+    login: "登录",
+    "standby-login": "在此设备上登录",
+    "take-over": "接管",
+    join: "使用代码加入",
+    remove: "移除",
+    recover: "恢复",
+    retry: "立即重试",
+  },
+  warnings: {
+    "take-over": "如果此登录在此期间已被刷新，此操作会使所有设备退出登录，需要重新登录。",
+    remove: "被移除的设备在重新受邀之前得不到新令牌。",
+    recover:
+      "仅当其他设备已永久丢失或是从备份恢复的，才应执行此操作。如果其中一台在此期间使用过此登录，则需要重新登录。",
+  },
+  nextAttempt: "将于 {time} 再次尝试。",
+  loginNeedsQuorum: "登录时需要另一台设备处于开机状态。",
 }

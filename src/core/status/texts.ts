@@ -3,7 +3,7 @@
  * (`texts-zh.ts`). An application may replace them. `describe.ts` decides which text a status gets.
  */
 
-import type { Stage } from "./status.ts"
+import type { Stage } from "./stage.ts"
 import type { StorageTexts } from "./storage-texts.ts"
 import { EN, EN_SETUP } from "./texts-en.ts"
 import { ZH_HANS, ZH_HANS_SETUP } from "./texts-zh.ts"
@@ -55,6 +55,14 @@ export interface StageTexts {
    * Replaces the detail if the storage witness can't be used. `{cause}` is from `storageProblems`.
    */
   readonly storageDetail?: string
+  /** The text on the button of each action. */
+  readonly labels?: Readonly<(typeof EN_SETUP)["labels"]>
+  /** The risks of the actions, other than that of a standby login. */
+  readonly warnings?: Readonly<(typeof EN_SETUP)["warnings"]>
+  /** Ends the text if the user only has to wait. */
+  readonly nextAttempt?: string
+  /** Follows the request to log in if there is no quorum. */
+  readonly loginNeedsQuorum?: string
   /** Stands between two sentences. */
   readonly fullStop?: string
   /**
@@ -108,6 +116,8 @@ export function stageTexts(language = "en", own: OwnTexts = {}): AllStageTexts {
   return {
     ...setup,
     ...pageTexts(language, own),
+    labels: { ...setup.labels, ...own.labels },
+    warnings: { ...setup.warnings, ...own.warnings },
     precautions: { ...setup.precautions, ...own.precautions },
     storageProblems: { ...setup.storageProblems, ...own.storageProblems },
   }

@@ -13,6 +13,7 @@ const RATE_LIMIT = /(?:error:|HTTP) 429/
 const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
 /** git's advice after this line would push the file's name out of the error. */
 const LOCK_FILE = /Unable to create '([^']{1,500}\.lock)': File exists/
+const NO_SPACE = /No space left on device|Disk quota exceeded|Out of diskspace/
 /** What only the host says, however git or ssh pass it on. */
 const FROM_HOST = /^(?:remote:|ERROR:)/m
 /** The first match counts. */
@@ -70,6 +71,7 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
     .slice(-SEARCHED.lines)
   const text = lines.map((line) => line.slice(0, SEARCHED.lineLength)).join("\n")
   if (RATE_LIMIT.test(text)) return new RateLimitError(storageWords(lines, secrets))
+  if (NO_SPACE.test(text) && !FROM_HOST.test(output)) return new StorageError("disk_full")
   const lockFile = LOCK_FILE.exec(text)?.[1]
   if (lockFile !== undefined) {
     const advice = "if this lasts, a crash has left a lock in the repository: delete"
@@ -83,4 +85,10 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
   const detail = storageWords(cause.slice(-LINES_MAX), secrets)
   const isSshDenial = problem === "denied" && SSH_DENIAL.test(text)
   return isSshDenial ? new SshDenial(detail) : new StorageError(problem, detail)
+}
+
+/** For a command that uses only this machine. */
+export function localGitError({ stderr }: Pick<GitResult, "stderr">): StorageError {
+  if (NO_SPACE.test(stderr)) return new StorageError("disk_full")
+  return new StorageError("git_failed", storageWords(stderr.split("\n")) || undefined)
 }

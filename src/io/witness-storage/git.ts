@@ -4,14 +4,13 @@
  * compare-and-swap, which the server repeats while it has locked the ref.
  */
 
-import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
-import { gitError } from "./git-error.ts"
+import type { WitnessStorage } from "../../core/ports/witness-storage.ts"
+import { gitError, localGitError } from "./git-error.ts"
 import { GitRemote } from "./git-remote.ts"
 import { isLocalPath } from "./local-path.ts"
 import { type GitResult, runGit } from "./run-git.ts"
 import { inScratchRepository, removeAbandonedRepositories } from "./scratch-repository.ts"
 import { SshConnection } from "./ssh-connection.ts"
-import { storageWords } from "./words.ts"
 
 const FILE = "witness"
 const LOCAL_REF = "refs/witness"
@@ -110,5 +109,5 @@ function commitOf(bytes: Uint8Array): Buffer {
 /** Returns the output of a local command. @throws StorageError if it has failed. */
 function textOf({ isOk, stderr, stdout }: GitResult): string {
   if (isOk) return String(stdout).trim()
-  throw new StorageError("git_failed", storageWords(stderr.split("\n")) || undefined)
+  throw localGitError({ stderr })
 }

@@ -12,7 +12,7 @@ import { awaitLazyImport } from "../../core/base/late.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { refreshPolicyOf } from "../../core/refresh/planner/refresh-policy.ts"
-import { QUORUM_SEARCH_MS, refreshesWithoutQuorum } from "../../core/status/fail-fast.ts"
+import { refreshesWithoutQuorum } from "../../core/status/fail-fast.ts"
 import { isCommandProcess } from "../../io/http/proxy.ts"
 import { hasNetworkFor } from "../../io/machine/interfaces.ts"
 import { systemClock } from "../../io/machine/clock.ts"
@@ -155,8 +155,7 @@ async function open(
       clock: systemClock,
       origins,
       witnessKeys: options.cluster?.witnessKeys,
-      // A command waits for the other devices before it reports the status.
-      startingMs: isCommandProcess() ? 0 : QUORUM_SEARCH_MS,
+      explainsAtOnce: isShortLived,
       provider: record.provider,
       refreshesWithoutQuorum: () =>
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),

@@ -85,7 +85,7 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
   // A refresh may still succeed: its lock holder may be connected only to the leader.
   const isUnderWay = shared.stage === "refreshing" || (shared.quorum && !blamesMember(shared))
   if (!isActive && (!isCutOff(clusterFacts(shared)) || isUnderWay)) return {}
-  if (!isActive && hasValidToken) return { stopsAt: undefined }
+  if (!isActive && hasValidToken) return { stopsAt: undefined, waitingSince: undefined }
   const { cause, inDoubtSince, nextAttemptAt, since, stage, stopsAt } = standby
   const self = shared.members.find((member) => member.self)?.id ?? null
   return {
@@ -94,6 +94,7 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
     since,
     nextAttemptAt,
     stopsAt,
+    waitingSince: standby.waitingSince,
     inDoubtSince,
     holder: standby.holder && self,
     suspects: [],

@@ -8,9 +8,8 @@ import { Announcer } from "../../core/base/announcer.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
 import { isSameStage, isStatusNews } from "../../core/status/compare.ts"
-import { BAD_NEWS_AFTER_MS, isBadNews } from "../../core/status/bad-news.ts"
+import { UserStatus } from "./user-status.ts"
 
-const WORKING: ReadonlySet<string> = new Set(["ok", "pending"])
 /**
  * A change without an event of its own is looked for after this time, in ms. Each message of a
  * refresh may be such a change, and a look after each one would delay the token.
@@ -20,11 +19,8 @@ const LOOK_AFTER_MS = 50
 interface StatusSource {
   readonly clock: Clock
   readonly coordinator: Pick<Coordinator, "status" | "watchStatus">
-  /**
-   * For this long after the start, in ms, a quorum that wasn't found yet has the cause `starting`.
-   * The user would otherwise be asked to open a device that is already running. @defaultValue 0
-   */
-  readonly startingMs?: number | undefined
+  /** True for a command, which reports the status once and must name the cause then. */
+  readonly explainsAtOnce?: boolean | undefined
 }
 
 export class StatusFeed extends Announcer<ClusterStatus> {
@@ -32,18 +28,19 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   /** Callers get a copy, because one that sorts `members` in place would make it look changed. */
   #snapshot: { readonly read: ClusterStatus; readonly given: ClusterStatus } | null = null
   #announced: ClusterStatus | null = null
+  /** The status in the coordinator's last event. */
+  #reported: ClusterStatus | null = null
   /** False until subscribers have had an event. They may wait for the first stage. */
   #hasAnnounced = false
   #nextLook: { readonly atMs: number; readonly cancel: () => void } | null = null
-  #badNewsSinceMs: number | null = null
   #unwatch: (() => void) | undefined
-  #startsUntilMs: number
+  readonly #forUser: UserStatus | null
   #isClosed = false
 
   constructor(source: StatusSource) {
     super()
     this.#source = source
-    this.#startsUntilMs = source.clock.nowMs() + (source.startingMs ?? 0)
+    this.#forUser = source.explainsAtOnce === true ? null : new UserStatus(source.clock)
   }
 
   current(): ClusterStatus {
@@ -71,9 +68,11 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   /** Call this with each event of the coordinator. */
   notify(event: CoordinatorEvent): void {
     if (event.type !== "status") return this.#lookIn(LOOK_AFTER_MS)
+    this.#reported = event.status
     const status = this.#read(event.status)
     if (!this.isHeard) return
     if (!this.#hasAnnounced || isStatusNews(this.#announced, status)) this.#announce(status)
+    else this.#lookLater(status)
   }
 
   close(): void {
@@ -82,20 +81,13 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   }
 
   #read(status: ClusterStatus = this.#source.coordinator.status()): ClusterStatus {
-    if (status.quorum) this.#startsUntilMs = -Infinity
-    const leftMs = this.#startsUntilMs - this.#source.clock.nowMs()
-    const { cause, standby, storageWitness = "ok" } = status
-    const isExplained = standby === "active" || standby === "needed" || !WORKING.has(storageWitness)
-    if (leftMs <= 0 || cause !== "no_quorum" || isExplained) return status
-    const { stopsAt: _, ...rest } = status
-    return { ...rest, cause: "starting" }
+    return this.#forUser?.of(status) ?? status
   }
 
   #stop(): void {
     this.#unwatch?.()
     this.#nextLook?.cancel()
     this.#nextLook = null
-    this.#badNewsSinceMs = null
   }
 
   /** One look covers everything that happens until then. */
@@ -108,14 +100,15 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   }
 
   #look(): void {
-    const { clock } = this.#source
     this.#nextLook = null
     const status = this.#read()
-    if (isBadNews(status) && !isSameStage(this.#announced, status)) {
-      const leftMs = (this.#badNewsSinceMs ??= clock.nowMs()) + BAD_NEWS_AFTER_MS - clock.nowMs()
-      if (leftMs > 0) return this.#lookIn(leftMs)
-    }
-    this.#badNewsSinceMs = null
+    // A member that catches up may pass through an old logout. It announces one that lasts.
+    if (
+      status.stage === "relogin" &&
+      this.#reported?.stage !== "relogin" &&
+      !isSameStage(this.#announced, status)
+    )
+      return
     // A caller may have read a status that has passed before it was announced.
     const isShown = !isStatusNews(this.#snapshot?.read ?? status, status)
     if (!isShown || isStatusNews(this.#announced, status)) this.#announce(status)
@@ -125,17 +118,16 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #announce(status: ClusterStatus): void {
     this.#announced = status
     this.#hasAnnounced = true
-    this.#badNewsSinceMs = null
     this.#lookLater(status)
     this.emit(this.#snapshotOf(status))
   }
 
-  /** No event marks the end of the start, or the time from which another device could carry on. */
-  #lookLater({ cause, ifClosed }: ClusterStatus): void {
+  /** No event marks the phases of a wait, or the time from which another device could carry on. */
+  #lookLater({ ifClosed }: ClusterStatus): void {
     const { clock } = this.#source
-    const startingMs = cause === "starting" ? this.#startsUntilMs - clock.nowMs() : 0
-    for (const leftMs of [startingMs, (ifClosed?.from ?? 0) - clock.wallMs()])
-      if (leftMs > 0) this.#lookIn(leftMs + 1)
+    const carriesOnMs = (ifClosed?.from ?? 0) - clock.wallMs()
+    if (carriesOnMs > 0) this.#lookIn(carriesOnMs + 1)
+    this.#lookIn((this.#forUser?.changesAtMs ?? Infinity) - clock.nowMs() + 1)
   }
 
   #snapshotOf(status: ClusterStatus): ClusterStatus {

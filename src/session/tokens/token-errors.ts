@@ -9,8 +9,9 @@ import {
   refusedError,
 } from "../../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
+import { needsUser } from "../../core/refresh/causes.ts"
 import { advise, advisesStandbyLogin } from "../../core/status/advice.ts"
-import { describeStage, reasonOf } from "../../core/status/describe.ts"
+import { describeStage, reasonOf, type StageDescription } from "../../core/status/describe.ts"
 import type { Reason } from "../../core/status/texts.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "../types.ts"
@@ -112,7 +113,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const now = stage === "ready" ? "refreshing" : stage
   const because = cause === null ? now : `${now}, ${cause}`
   const message = `no valid token was available in time (${because})`
-  const waiting = { ...status, stage: "connecting" } as const
+  const waiting = { ...status, stage: "connecting", waitLength: undefined } as const
   const { action, detail } = describeStage({ ...waiting, standby: undefined })
   const advice = advise(waiting)
   const leftMs = (status.nextAttemptAt ?? 0) - Date.now()
@@ -166,7 +167,8 @@ export function failFastError(
 ): QuorateError {
   const failure = permanentFailureOf(cause)
   if (cause === null || failure === null) return timedOut(status)
-  const { action, detail } = describeStage({ ...status, stage: "connecting", cause })
+  if (needsUser(cause)) return loginRequired({ ...status, cause })
+  const { action, detail } = describeCause(status, cause)
   const message = detail ?? "the server rejected the client"
   if (failure === "fault") {
     const hint = action ?? undefined
@@ -179,7 +181,7 @@ export function failFastError(
 /** The error for a caller that makes only one attempt, after that attempt has failed. */
 export function attemptFailed(status: ClusterStatus, cause: string): QuorateError {
   if (permanentFailureOf(cause) !== null) return failFastError(status, cause)
-  const { detail } = describeStage({ ...status, stage: "connecting", cause })
+  const { detail } = describeCause(status, cause)
   return new QuorateError("NO_VALID_TOKEN", "retryable", detail ?? "the refresh failed", {
     hint: "you are still logged in. Try again later",
     statusCause: cause,
@@ -197,4 +199,9 @@ export function errorThatEndsWait(event: AttemptEvent, status: ClusterStatus): Q
   const isOpen = outcome === "unspent" || outcome === "retry-later" || outcome === "misconfigured"
   if (!isOpen || durationMs === null || permanentFailureOf(cause) === null) return null
   return failFastError(status, cause)
+}
+
+/** An error names its cause, however short the wait was. */
+function describeCause(status: ClusterStatus, cause: string): StageDescription {
+  return describeStage({ ...status, stage: "connecting", cause, waitLength: undefined })
 }

@@ -5,6 +5,7 @@
 
 import { fetchWith } from "../../io/http/fetch.ts"
 import type { Origins } from "../../io/http/origins.ts"
+import { isCommandProcess } from "../../io/http/proxy.ts"
 import {
   isQuorateError,
   PendingRefreshError,
@@ -19,6 +20,7 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
+import { advisesNewLogin } from "../../core/status/actions.ts"
 import { needsLoginFirst } from "../../core/status/fail-fast.ts"
 import { callListener } from "../call-listener.ts"
 import {
@@ -45,8 +47,8 @@ const USED_EVERY_MS = 5_000
 export interface TokenSessionParts extends FeedParts {
   /** The origins that may get the token from `fetch`. Any origin if absent. */
   readonly origins?: Origins
-  /** See `StatusFeed`. */
-  readonly startingMs?: number | undefined
+  /** See `StatusFeed`. @defaultValue true in the CLI */
+  readonly explainsAtOnce?: boolean
   /** Set if the tokens come through a gateway, because this program isn't a member. */
   readonly via?: "gateway"
 }
@@ -64,11 +66,13 @@ export class TokenSession {
   /** The last token whose use the member was told about, and when that was, by the uptime clock. */
   #used: { readonly token: CurrentToken | null; readonly at: number } = { token: null, at: 0 }
   #lastAnnounced: CurrentToken | null = null
+  /** Why this member's last attempt to replace the current token has failed. */
+  #lastFailure: string | null = null
 
   constructor(parts: TokenSessionParts) {
     this.#parts = parts
     this.#feed = new TokenFeed(parts)
-    this.#status = new StatusFeed(parts)
+    this.#status = new StatusFeed({ explainsAtOnce: isCommandProcess(), ...parts })
     this.#fetch = fetchWith(this, parts.origins)
     // Frameworks such as React call these two without their session.
     this.status = this.status.bind(this)
@@ -88,6 +92,15 @@ export class TokenSession {
     this.#unsubscribe()
     this.#status.close()
     this.#feed.close(closed)
+  }
+
+  /** A call fails with its attempt, which the status shows only once the log has it. */
+  protected isNewLoginAdvised(): boolean {
+    const status = this.#parts.coordinator.status()
+    const isReporting = status.stage === "refreshing" && status.waitingSince !== undefined
+    return advisesNewLogin(
+      isReporting ? { ...status, stage: "connecting", cause: this.#lastFailure } : status,
+    )
   }
 
   getToken(options: GetTokenOptions = {}): Promise<Token> {
@@ -236,6 +249,8 @@ export class TokenSession {
   }
 
   #happened(event: CoordinatorEvent): void {
+    if (event.type === "attempt") this.#lastFailure = event.cause
+    if (event.type === "token") this.#lastFailure = null
     this.#feed.notify(event)
     this.#status.notify(event)
     if (event.type === "status") return

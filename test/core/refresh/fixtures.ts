@@ -10,7 +10,7 @@ import {
   initialClusterState,
 } from "../../../src/core/refresh/state/apply.ts"
 import type { StageStatus } from "../../../src/core/status/describe.ts"
-import type { Stage } from "../../../src/core/status/status.ts"
+import type { Stage } from "../../../src/core/status/stage.ts"
 import type {
   Capability,
   ClusterState,

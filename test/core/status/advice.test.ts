@@ -114,18 +114,19 @@ describe.each(TABLE)("%s", (_, { isInviting, lacksFallback, ...changes }, steps,
 
     expect(banner.button !== undefined).toBe(steps.includes("standby-login"))
     expect(banner.action !== null).toBe(steps !== "")
-    expect(Object.values({ ...banner, advice: banner.advice?.text }).join()).not.toMatch(
-      /[{}]|quorum|leader|voter|learner/,
-    )
+    expect(
+      Object.values({ ...banner, actions: "", advice: banner.advice?.text }).join(),
+    ).not.toMatch(/[{}]|quorum|leader|voter|learner/)
   })
 
   test("gets the same banner in a web page, except for the details of the storage", () => {
     const { quorum: _quorum, inDoubtSince: _since, restoredFrom: _from, ...inPage } = status
-    const { advice: _advice, ...banner } = describeStage(inPage)
+    const { advice: _advice, text: _text, ...banner } = describeStage(inPage)
     const withoutQuorum = { detail: stageTexts().details.no_quorum, action: expect.any(String) }
 
     expect(describePageStage(inPage)).toMatchObject({
       ...banner,
+      actions: [],
       ...(advise(inPage).storageProblem !== null && withoutQuorum),
     })
   })
@@ -137,6 +138,6 @@ test.each(["standby-login", "witness"])(
     const status = { ...READY, members: [], ...members("laptop desk"), fallbackAdvice }
 
     expect(describePageStage(status).advice).toBeDefined()
-    expect(describePageStage(status)).toEqual(describeStage(status))
+    expect(describeStage(status)).toMatchObject(describePageStage(status))
   },
 )

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest"
 
-import { isBadNews } from "../../../src/core/status/bad-news.ts"
 import { isSameStage, isStatusNews } from "../../../src/core/status/compare.ts"
 
 const DESK = { id: "desk.1", name: "desk", connected: true, self: true, lastSeen: 1_000 }
@@ -35,10 +34,4 @@ test("the first status is news, and so is its stage", () => {
 test("a stage is the same only with the same cause", () => {
   expect(isSameStage(STATUS, { stage: "ready", cause: null })).toBe(true)
   expect(isSameStage(STATUS, { stage: "ready", cause: "no_quorum" })).toBe(false)
-})
-
-test("only the stages that users see are bad news", () => {
-  const stages = ["ready", "refreshing", "retrying", "connecting", "relogin"] as const
-
-  expect(stages.filter((stage) => isBadNews({ stage }))).toEqual(["connecting", "relogin"])
 })

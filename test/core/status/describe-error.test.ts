@@ -90,7 +90,7 @@ describe("an error in words for people", () => {
       "Check the network.",
     ],
   ])("an error in words for people: %s", (_, error, title, detail, action) => {
-    expect(describeError(error)).toEqual({ silent: false, title, detail, action })
+    expect(describeError(error)).toMatchObject({ silent: false, title, detail, action })
   })
 
   test("an error means the same after JSON or `structuredClone`", () => {
@@ -148,7 +148,7 @@ describe("an error in words for people", () => {
     const aborted = new DOMException("aborted", "AbortError")
     const all = [aborted, new PendingRefreshError(), errorWith("CLOSED", "retryable")]
 
-    expect(all.map((error) => describeError(error))).toEqual(
+    expect(all.map((error) => describeError(error))).toMatchObject(
       all.map(() => ({ silent: true, title: "That did not work", detail: null, action: null })),
     )
   })

@@ -63,7 +63,7 @@ describe("the texts of a stage", () => {
     expect(silent).toEqual(["ready", "refreshing", "retrying"])
     for (const stage of silent)
       expect(describeStage(laptopStatus(stage, "no_quorum")).action).toBeNull()
-    expect(describeStage(laptopStatus("ready", null))).toEqual({
+    expect(describeStage(laptopStatus("ready", null))).toMatchObject({
       silent: true,
       title: "Ready",
       detail: null,
@@ -218,7 +218,7 @@ test("an application can replace some texts and keep the others", () => {
     or: "、",
   })
 
-  expect(describeStage(laptopStatus("connecting", "no_quorum"), texts)).toEqual({
+  expect(describeStage(laptopStatus("connecting", "no_quorum"), texts)).toMatchObject({
     silent: false,
     title: "稍候",
     detail: "等其他设备",

@@ -258,7 +258,7 @@ describe("the stage without a login", () => {
     expect(stage(dead, expired)).toBe("relogin invalid_grant")
   })
 
-  test("a member without a quorum does not claim that the login has ended", () => {
+  test("a member that still searches for a quorum does not claim that the login has ended", () => {
     expect(stage(dead, { ...expired, quorum: false })).toBe("connecting no_quorum")
   })
 
@@ -418,12 +418,12 @@ describe("while a caller waits to replace a valid token", () => {
     return { ...locked, lock: locked.lock && { ...locked.lock, doubt } }
   }
 
-  test("the stage is silent for 14 s, and then blames the server only if a request may be there", () => {
+  test("the stage is silent for 5 s, and then blames the server only if a request may be there", () => {
     expect(deriveStage(viewOf(state(LOGIN), waiting(0)))).toMatchObject({
       stage: "refreshing",
-      untilMs: SINCE + 14_000,
+      untilMs: SINCE + 5_000,
     })
-    expect(stage(state(LOGIN), waiting(14_000))).toBe("connecting token_pending")
+    expect(stage(state(LOGIN), waiting(5_000))).toBe("connecting token_pending")
     expect(stage(locked, waiting(14_000))).toBe("connecting slow_answer")
     expect(stage(locked, waiting(14_000, { reachable: () => false }))).toBe(
       "connecting token_pending",
@@ -437,7 +437,7 @@ describe("while a caller waits to replace a valid token", () => {
       return deriveStage(viewOf(inDoubt(false), waiting(waitedMs, planned)))
     }
 
-    expect(advised(1_000)).toEqual({
+    expect(advised(6_000)).toEqual({
       stage: "connecting",
       cause: "in_doubt",
       untilMs: SINCE + 150_000,

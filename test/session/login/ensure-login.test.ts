@@ -55,6 +55,33 @@ test("a rejected login also causes a prompt on a device that has to connect to t
   expect(await prompts(await open({ profile: laptop.profile }))).toBe(1)
 })
 
+test.for([
+  ["access_denied", "NO_VALID_TOKEN"],
+  ["mfa_required", "LOGIN_REQUIRED"],
+] as const)(
+  "%s causes a prompt, and the old login stays until there is a new one",
+  async ([error, code]) => {
+    const as = await server()
+    const { session } = await loggedIn(as)
+    const { accessToken: rejected, epoch } = await session.getToken()
+    as.knobs.turnAway = { status: 400, remaining: 1, retryAfter: null, error }
+    await expect(session.getToken({ rejected })).rejects.toMatchObject({ code })
+
+    const cancel = new AbortController()
+    const { signal } = cancel
+    const cancelled = session.ensureLogin({
+      way: "browser",
+      openBrowser: () => cancel.abort(),
+      signal,
+    })
+    await expect(cancelled).rejects.toMatchObject({ name: "AbortError" })
+    await session.ensureLogin({ tokens: await as.mint() })
+    expect(session.status().epoch).toBe(epoch)
+
+    expect([await prompts(session), await prompts(session)]).toEqual([1, 0])
+  },
+)
+
 test("tokens are imported only if there is no login", async () => {
   const as = await server()
   const provider = { issuer: as.issuer, clientId: as.clientId }

@@ -137,6 +137,8 @@ function commandFor(precaution: Precaution): string | null {
         : "If you haven't yet, run `quorate witness URL` there."
     case "remove-replaced":
       return `To remove it: ${precaution.devices.map((name) => `quorate remove ${shellWord(name)}`).join("; ")}`
+    case "grant-scope":
+      return "Run `quorate login`."
     case "invite":
       return "Run `quorate invite`."
     case "prepare-inviter":

@@ -234,7 +234,8 @@ export class Mover {
     const { edits, epoch, tokens } = move
     const status = this.#session.status()
     // A member that has just started may not know yet that the cluster has this login.
-    const isUnclear = status.stage === "connecting" || status.leader === null
+    const isUnclear =
+      status.stage === "connecting" || status.waitLength === "brief" || status.leader === null
     if (status.epoch <= epoch && isUnclear)
       throw tryLater("the cluster has no quorum, so it can't import the login")
     // Only log in if the log's epoch is still the same. If the epoch is older, the log never gave

@@ -1,0 +1,105 @@
+/** Decides which buttons go with the advice: the steps that a call on this device can take. */
+
+import type { MemberId } from "../refresh/types.ts"
+import type { Advice, AdviceStatus, Step } from "./advice-types.ts"
+import { devicesThatCanLogIn, reasonOf } from "./advice.ts"
+import { otherDevices } from "./devices.ts"
+import type { Reason } from "./texts.ts"
+
+/** A button to show. */
+export interface StageAction {
+  /**
+   * What the button does. `login`: `login()`. `standby-login`: `login({ standby: true })`.
+   * `take-over`: `takeOver()`. `join`: asks for a code, and opens the session with it as `ticket`.
+   * `remove`: `removeMember(id)` for each of `members`. `recover`: `recover()`. `retry`:
+   * `getToken({ mode: "force", failFast: true })`. Later releases may add types, so skip unknown
+   * ones.
+   */
+  readonly type: "login" | "standby-login" | "take-over" | "join" | "remove" | "recover" | "retry"
+  /** The text on the button. */
+  readonly label: string
+  /** The risk or the condition, which the user has to confirm first. Absent if there is none. */
+  readonly warning?: string
+  /** The IDs of the members to remove. Present only with `remove`. */
+  readonly members?: readonly MemberId[]
+}
+
+export type ActionType = StageAction["type"]
+
+/** The refresh token isn't provably dead, but the text for these reasons advises a new login. */
+const LOGIN_MAY_HELP: ReadonlySet<Reason | null> = new Set<Reason>([
+  "second_factor",
+  "unclear_refusal",
+  "refused_here",
+  "request_refused",
+  "proof_needed",
+  "target_refused",
+  "too_large",
+  "wrong_identity",
+])
+
+/** The user can remove these causes outside of quorate, which doesn't notice that at once. */
+const RETRY_MAY_HELP: ReadonlySet<Reason | null> = new Set<Reason>([
+  "unreachable",
+  "proxy_away",
+  "not_prepared",
+  "insecure",
+  "other_host",
+])
+
+/** True if callers have no usable token, and the text advises a login although there is one. */
+export function advisesNewLogin({ cause, members, stage }: AdviceStatus): boolean {
+  const mayLogIn = devicesThatCanLogIn(members).length === 0
+  return stage === "connecting" && mayLogIn && LOGIN_MAY_HELP.has(reasonOf(stage, cause ?? ""))
+}
+
+/** Those that may cost the login come last. */
+const ORDER: readonly ActionType[] = [
+  "retry",
+  "login",
+  "join",
+  "standby-login",
+  "remove",
+  "take-over",
+  "recover",
+]
+
+export function offeredActions(status: AdviceStatus, advice: Advice): readonly ActionType[] {
+  const { reason, steps } = advice
+  const isFull = devicesThatCanLogIn(status.members).length === 0
+  const isAlone = status.members.length > 0 && otherDevices(status).length === 0
+  const offered = [
+    ...steps.map(({ type }) => ACTION_OF_STEP[type]),
+    RETRY_MAY_HELP.has(reason) && status.inDoubtSince == null && "retry",
+    LOGIN_MAY_HELP.has(reason) && "login",
+    isAlone && (reason === "never_logged_in" || reason === "logged_out") && "join",
+    reason === "false_state" && status.distrusted !== undefined && "remove",
+    status.takeoverAdvised === true && "take-over",
+  ]
+  return ORDER.filter(
+    (type) =>
+      offered.includes(type) &&
+      isDue(type, status) &&
+      (isFull || type === "retry" || type === "join"),
+  )
+}
+
+/** The other steps are taken outside of the application, or need the CLI's preview. */
+const ACTION_OF_STEP: Readonly<Partial<Record<Step["type"], ActionType>>> = {
+  "log-in": "login",
+  "log-in-if-alone": "login",
+  "standby-login": "standby-login",
+  "take-over-unused": "take-over",
+  "join-again": "join",
+  retry: "retry",
+  "recover-lost": "recover",
+  "recover-for-restored": "recover",
+  "recover-last-used": "recover",
+  "recover-without-peer": "recover",
+}
+
+function isDue(type: ActionType, { standby, stopsAt, waitLength }: AdviceStatus): boolean {
+  if (type === "standby-login") return standby === "needed"
+  // The other devices are usually just off, so this isn't offered while the token works.
+  return type !== "recover" || (waitLength === "long" && stopsAt === undefined)
+}

@@ -1,0 +1,105 @@
+/**
+ * How much the user is told about a problem that may pass by itself. That depends only on how long
+ * the wait has lasted: first nothing, then "Connecting...", then the cause and what to do.
+ *
+ * A member reports what it knows at once, because errors and commands need that. A session applies
+ * {@link statusAfter} to whatever its coordinator reports.
+ */
+
+import type { Clock } from "../ports/clock.ts"
+import type { StageStatus } from "./advice-types.ts"
+import { advise } from "./advice.ts"
+import type { Reason } from "./texts.ts"
+
+/** Nothing is shown for this long, in ms. That covers an election, or a network that comes up. */
+export const SILENT_MS = 5_000
+/** The cause and the actions follow after this time, in ms, so that they are on screen by 15 s. */
+export const EXPLAIN_MS = 14_000
+/** Only after this time, in ms, is it suggested that other devices may be lost. */
+export const LONG_WAIT_MS = 30_000
+
+/** The device is certain of every other reason, and says it at once. */
+const TRANSIENT: ReadonlySet<Reason | null> = new Set<Reason>([
+  "starting",
+  "no_quorum",
+  "no_full_member",
+  "in_doubt",
+  "spent_elsewhere",
+  "holder_away",
+  "earlier_request",
+  "slow_answer",
+  "token_pending",
+  "store_unreachable",
+  "host_lost",
+  "host_silent",
+  "gateway_lost",
+  "unreachable",
+  "proxy_away",
+  "not_there",
+  "refused_early",
+  "conflict",
+  "busy",
+  "server_failed",
+  "not_prepared",
+  "not_sent",
+  "transient",
+  "other",
+])
+
+const TRANSIENT_STORAGE: ReadonlySet<string | null> = new Set([null, "unreachable", "unavailable"])
+
+/** False once a call has failed for good, or only the user's consent would bring a token. */
+export function mayPassByItself(status: StageStatus): boolean {
+  const { stage, standby, takeoverAdvised } = status
+  if (stage === "relogin" || standby === "needed" || takeoverAdvised === true) return false
+  const { reason, storageProblem } = advise(status)
+  return TRANSIENT.has(reason) && TRANSIENT_STORAGE.has(storageProblem)
+}
+
+/** True if callers get no token, or will get none after the present one. */
+export function isInTrouble({ stage, stopsAt }: Pick<StageStatus, "stage" | "stopsAt">): boolean {
+  return stage === "connecting" || stage === "relogin" || stopsAt !== undefined
+}
+
+/** Returns the status for the user of an application, when its trouble has lasted `waitedMs`. */
+export function statusAfter<T extends StageStatus>(status: T, waitedMs: number): T {
+  if (waitedMs >= LONG_WAIT_MS) return { ...status, waitLength: "long" }
+  if (waitedMs >= EXPLAIN_MS || !mayPassByItself(status)) return status
+  if (waitedMs >= SILENT_MS) return { ...status, waitLength: "brief" }
+  const { stage, stopsAt: _, ...rest } = status
+  return { ...rest, stage: stage === "connecting" ? "retrying" : stage, waitLength: "brief" } as T
+}
+
+/** Returns the time until {@link statusAfter} may give another result, in ms. */
+export function untilNextPhaseMs(waitedMs: number): number {
+  return ([SILENT_MS, EXPLAIN_MS, LONG_WAIT_MS].find((ms) => ms > waitedMs) ?? Infinity) - waitedMs
+}
+
+/** Measures one wait, whichever causes follow each other in it. */
+export class WaitTimer {
+  readonly #clock: Clock
+  #start: { readonly nowMs: number; readonly uptimeMs: number } | null = null
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** A sleep ends the wait, because the machine may wake up in another network. */
+  get isRunning(): boolean {
+    if (this.#start === null) return false
+    const awakeMs = this.#clock.nowMs() - this.#start.nowMs
+    return this.#clock.uptimeMs() - this.#start.uptimeMs - awakeMs < SILENT_MS
+  }
+
+  /** Starts the wait unless it is running, and returns its length in ms. */
+  run(): number {
+    const nowMs = this.#clock.nowMs()
+    if (this.#start === null || !this.isRunning)
+      this.#start = { nowMs, uptimeMs: this.#clock.uptimeMs() }
+    return nowMs - this.#start.nowMs
+  }
+
+  stop(): void {
+    this.#start = null
+  }
+}

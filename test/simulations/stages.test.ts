@@ -1,0 +1,147 @@
+// What an application's banner shows over time, in virtual time.
+
+import { expect, test } from "vitest"
+
+import type { Device } from "../../cluster/simulate/availability/device.ts"
+import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
+import { describeStage, type StageDescription } from "../../src/core/status/describe.ts"
+import { Apart } from "./storage-household.ts"
+
+const bannerOf = (device: Device): StageDescription =>
+  describeStage(device.application.session.status())
+
+/** Collects each change of the banner, with its second. Only events draw it. */
+function watch(home: Household, device: Device): readonly string[] {
+  const shown: string[] = []
+  const fromMs = home.nowMs
+  let last = "nothing"
+  const draw = ({ action, actions, silent, title }: StageDescription): void => {
+    const parts = [silent ? null : title, action, ...actions.map(({ type }) => `[${type}]`)]
+    const now = parts.filter(Boolean).join(" ") || "nothing"
+    if (now !== last) shown.push(`${Math.floor((home.nowMs - fromMs) / 1_000)} s: ${now}`)
+    last = now
+  }
+  draw(bannerOf(device))
+  device.application.session.subscribe((event) => {
+    if (event.type === "status") draw(describeStage(event.status))
+  })
+  return shown
+}
+
+test.each([0, 600_000])(
+  "a laptop that wakes alone shows nothing, if its first call comes after %i ms",
+  async (idleMs) => {
+    const apart = await Apart.paired()
+    const { home, laptop } = apart
+    await apart.on(laptop)
+    const shown = watch(home, laptop)
+    await home.runFor(60_000)
+    await home.finish(laptop.application.session.suspend())
+    laptop.sleep()
+    await home.runFor(8 * HOUR_MS)
+    laptop.wake()
+    await home.runFor(idleMs)
+
+    expect(await apart.getsToken(laptop)).toBe(true)
+    expect(shown).toEqual([])
+  },
+)
+
+test("a healthy failover shows nothing", async () => {
+  const home = await Household.loggedIn({ invited: ["full", "full"] })
+  const leader = home.devices.find((one) => one.status().role === "leader")
+  const survivors = home.devices.filter((one) => one !== leader)
+  const shown = survivors.map((one) => watch(home, one))
+  home.world.network.setFaults({ delayMs: [150, 150] })
+
+  leader?.losePower()
+  for (const one of survivors) {
+    const { accessToken: rejected } = await home.getToken(one)
+    await home.getToken(one, { rejected })
+  }
+
+  expect(shown).toEqual([[], []])
+})
+
+test.each<[string, (apart: Apart) => unknown, string]>([
+  [
+    "the server refuses connections",
+    ({ home }) => home.world.setRoute({ refused: 1 }),
+    "Connecting... Check the network. [retry]",
+  ],
+  [
+    "the server is slow",
+    ({ home }) => home.world.setRoute({ slowMs: 25_000 }),
+    "Connecting... Check the network.",
+  ],
+  [
+    "the storage is down",
+    ({ storage }) => (storage.fault = () => "request lost"),
+    "The storage witness can't be used Check the network and the URL.",
+  ],
+])("if %s, the banner is silent, then connecting, and then explains", async (_, harm, last) => {
+  const apart = await Apart.paired()
+  const { home, laptop } = apart
+  await home.runFor(2 * HOUR_MS)
+  harm(apart)
+  await apart.on(laptop)
+  const shown = watch(home, laptop)
+
+  expect(await apart.getsToken(laptop, 20_000)).toBe(false)
+  expect(shown).toEqual(["5 s: Connecting...", `14 s: ${last}`])
+})
+
+async function lastOfThree(before?: (home: Household, last: Device) => Promise<unknown>) {
+  const home = await Household.loggedIn({ invited: ["full", "full"] })
+  const [last] = home.devices as [Device]
+  await before?.(home, last)
+  for (const one of home.devices) one.losePower()
+  await home.runFor(2 * HOUR_MS)
+  await home.finish(last.start())
+  return { home, last }
+}
+
+test("a recovery is offered only after half a minute, and a sleep starts the wait again", async () => {
+  const { home, last } = await lastOfThree()
+  const shown = watch(home, last)
+  await home.runFor(60_000)
+
+  const open = "Connecting... Open another device of this login, or check the network."
+  expect(shown).toEqual(["5 s: Connecting...", `14 s: ${open}`, `30 s: ${open} [recover]`])
+
+  last.sleep()
+  await home.runFor(HOUR_MS)
+  last.wake()
+  expect(bannerOf(last)).toMatchObject({ silent: true, actions: [] })
+})
+
+test("a logout without a quorum is shown at once and steadily, also after a restart", async () => {
+  const apart = await Apart.paired()
+  const { home, laptop, storage } = apart
+  storage.fault = () => "request lost"
+  await apart.on(laptop)
+  await home.finish(laptop.application.session.logout())
+
+  for (let start = 0; start < 2; start++) {
+    const shown = watch(home, laptop)
+    const call = home.getToken(laptop, { timeoutMs: 12_000 })
+    await expect(call).rejects.toMatchObject({ code: "LOGIN_REQUIRED", statusCause: "logged_out" })
+    await home.runFor(120_000)
+    expect(shown[0]).toMatch(/^0 s/)
+    for (const one of shown) expect(one).toMatch(/: Log in again.*\[login\]$/)
+    apart.off(laptop)
+    await apart.on(laptop)
+  }
+})
+
+test("a rejected login is still reported after a restart without a quorum", async () => {
+  const { home, last } = await lastOfThree(async (all, one) => {
+    all.world.server.revoke(await all.logIn(one))
+    await all.getToken(one, { mode: "force" }).catch(() => {})
+  })
+
+  const call = home.getToken(last, { timeoutMs: 10_000 })
+
+  await expect(call).rejects.toMatchObject({ code: "LOGIN_REQUIRED", statusCause: "invalid_grant" })
+  expect(bannerOf(last).button).toBe("standby-login")
+})
