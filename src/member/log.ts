@@ -119,6 +119,8 @@ export function logPlannerInput(log: MaybeLog, input: PlannerInput): void {
         turn: input.lock.number,
         cause: input.cause,
       })
+    case "connect-ended":
+      return log.debug("tried to connect to the server", { failure: input.failure })
     case "busy":
       return log.debug("an earlier request is still in flight", { turn: input.lock })
     case "refused":
@@ -157,6 +159,8 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
       return log.debug(`proposes ${releasedTypeName(effect.entry.type)}`, aboutEntry(effect.entry))
     case "declare-unused":
       return log.debug("proposing a vouch", aboutEntry(effect.entry))
+    case "connect":
+      return log.debug("connecting to the server without the refresh lock")
     case "make-keys":
       return log.debug("proposing new token keys")
     case "say-hybrid-key":

@@ -41,6 +41,7 @@ export interface SimulatedRefreshWorkerOptions<M extends Carried = SimulatedMemb
 
 /** The time from a response until it is recorded, in ms. The log may get the response first. */
 const RECORDING_MS = [0, 3] as const
+const CONNECT_MS = 30
 
 export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   readonly #world: RequestWorld<M>
@@ -92,6 +93,17 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
     for (const trip of this.#underWay) trip.die(applicationLives)
     this.#underWay.clear()
     this.#trips.clear()
+  }
+
+  /** A connection of the application that carries no request. Returns why it failed, or null. */
+  async tryConnection(clock: Clock): Promise<string | null> {
+    await new Promise<void>((resolve) =>
+      clock.timer(clock.nowMs() + CONNECT_MS, () => {
+        resolve()
+        this.#world.stir()
+      }),
+    )
+    return this.#world.random() < this.#world.route().refused ? "ECONNREFUSED" : null
   }
 
   /** Returns the refresh worker for the application that `life` stands for. */

@@ -3,7 +3,13 @@
  */
 
 import type { TokenTarget } from "../oauth/targets.ts"
-import type { Exchange, RefreshParameters, Outcome, PreparedRequest } from "../oauth/types.ts"
+import type {
+  CauseCode,
+  Exchange,
+  RefreshParameters,
+  Outcome,
+  PreparedRequest,
+} from "../oauth/types.ts"
 
 export interface ExchangeOptions {
   /**
@@ -79,6 +85,14 @@ export interface TokenEndpoint {
     refreshToken: string,
     refreshParameters?: RefreshParameters | null,
   ): Promise<PreparedRequest | null>
+  /**
+   * Connects to the endpoint, and sends nothing. If this method is absent, the endpoint counts as
+   * reachable.
+   *
+   * @returns why no connection could be made, or null.
+   * @throws QuorateError `DISCOVERY_FAILED` (retryable) if the metadata can't be fetched.
+   */
+  tryConnection?(signal: AbortSignal): Promise<CauseCode | null>
   /** Judges a recorded exchange. The result depends only on the record. Never rejects. */
   interpret(exchange: Exchange): Promise<Outcome>
 }

@@ -180,3 +180,11 @@ export function followsServerError({
   const isStatus = cause === "http_503" || meaningOfCause(cause) === "server-failed"
   return !spent && (isStatus || kind === "server" || kind === "unavailable")
 }
+
+/** For the cause of a request that wasn't sent: to whom no connection could be made, if anyone. */
+export function unreachableHostOf(code: CauseCode | null): "server" | "proxy" | null {
+  if (code === null) return null
+  const group = GROUP_OF.get(code)
+  if (group === "proxy_away") return "proxy"
+  return group === "unreachable" || parseCause(code).type === "system-error" ? "server" : null
+}

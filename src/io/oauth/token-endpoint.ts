@@ -42,6 +42,7 @@ import type {
 } from "../../core/oauth/types.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { MetadataCache } from "./metadata-cache.ts"
+import { tryConnection } from "./try-connection.ts"
 import { basicAuthorization } from "../http/headers.ts"
 import { decompressBody } from "../http/unpack.ts"
 
@@ -94,6 +95,10 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
     },
     revoke: (refreshToken, refreshParameters) =>
       prepareRevocation(context, refreshToken, refreshParameters),
+    async tryConnection(signal) {
+      const url = settings.tokenEndpoint ?? (await metadata.get(address)).tokenEndpoint
+      return tryConnection(url, signal)
+    },
     async interpret(exchange) {
       const plain = decompressed(exchange)
       const judged = context.bound.judge(

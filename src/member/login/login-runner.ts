@@ -480,6 +480,7 @@ export class LoginRunner extends Announcer<CoordinatorEvent> {
     this.stopWakeUps()
     this.#statusChanges.stop()
     this.#renewals.stop()
+    this.effectRunner.stop()
     this.#options.proposals.close(error)
   }
 }

@@ -6,6 +6,7 @@
 
 import { pause } from "../../core/base/wait.ts"
 import type { Log } from "../../core/ports/log.ts"
+import { unreachableHostOf } from "../../core/refresh/causes.ts"
 import { PLAIN, type ProposalMeaning, proposalName } from "../../core/refresh/proposal-name.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type {
@@ -82,6 +83,7 @@ export class EffectRunner {
   readonly #proposals = new Map<string, string>()
   #isWaitingForRefreshWorker = false
   #pausedUntilMs = -Infinity
+  #connecting: AbortController | null = null
 
   constructor(options: EffectRunnerOptions) {
     this.#options = options
@@ -112,6 +114,8 @@ export class EffectRunner {
         const ended = cause === null ? this.#events.earlierAttemptFound(lock) : () => {}
         return void this.#attempt(lock, () => sender.checkJournal(lock, cause ?? undefined), ended)
       }
+      case "connect":
+        return void this.#tryConnection().catch((error: unknown) => this.#fail(error))
       case "spend-offline":
         return void this.#sendOffline(effect.pair, effect.consent)
       case "declare-unused":
@@ -137,6 +141,11 @@ export class EffectRunner {
   pauseForSleep(): void {
     const { clock } = this.#options
     this.#pausedUntilMs = clock.uptimeMs() + PAUSE_MS
+  }
+
+  /** An attempt to connect must not keep the process alive. */
+  stop(): void {
+    this.#connecting?.abort()
   }
 
   resume(): void {
@@ -326,6 +335,19 @@ export class EffectRunner {
       if (entry !== "busy" || clock.nowMs() >= until) return entry
       await pause(clock, BUSY_CHECK_MS)
     }
+  }
+
+  /** For callers and metrics, a failed connection is a failed attempt with or without the lock. */
+  async #tryConnection(): Promise<void> {
+    const { sender, stateMachine } = this.#options
+    const { pair } = stateMachine.state
+    const { signal } = (this.#connecting = new AbortController())
+    const ended = pair && this.#events.attemptBegins(pair)
+    const failure = await sender.tryConnection(signal)
+    this.#connecting = null
+    if (signal.aborted) return
+    if (unreachableHostOf(failure) !== null) ended?.({ outcome: "unspent", cause: failure })
+    this.#decide({ type: "connect-ended", failure })
   }
 
   async #sendOffline(pair: TokenPair, consent: boolean): Promise<void> {

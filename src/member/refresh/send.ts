@@ -36,7 +36,7 @@ import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { CurrentEndpoint } from "../types.ts"
-import type { AttemptResult, ResultBuilder } from "./result.ts"
+import { type AttemptResult, preparationFailureCause, type ResultBuilder } from "./result.ts"
 import { attemptKey } from "../../core/refresh/attempts.ts"
 import {
   GOING_TO_SLEEP,
@@ -111,6 +111,15 @@ export class RefreshSender {
     const { worker, endpoint } = this.#options
     if (this.#lastRequest !== null && this.#lastRequest.of === endpoint())
       worker.dial(this.#lastRequest.url)
+  }
+
+  /** Returns why no request could reach the server now, or null. Sends nothing. */
+  async tryConnection(signal: AbortSignal): Promise<CauseCode | null> {
+    try {
+      return (await this.#options.endpoint()?.tryConnection?.(signal)) ?? null
+    } catch (error) {
+      return preparationFailureCause(error)
+    }
   }
 
   /**

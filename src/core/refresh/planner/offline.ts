@@ -9,6 +9,7 @@ import type { Random } from "../../base/random.ts"
 import type { CauseCode, ReplayPolicy } from "../../oauth/types.ts"
 import { issueDateErrorMs } from "../issue-date.ts"
 import { type ClockReadings, expiresAtMs, type Lineage, type TokenPair } from "../types.ts"
+import { reconnectFromMs } from "./connection-retry.ts"
 import { type Fallback, refreshesLocally } from "./may-send.ts"
 import { HOUR_MS } from "./refusals.ts"
 import { backoffMs } from "./retry-times.ts"
@@ -63,6 +64,7 @@ export class LocalFallbackRefresh {
   #isRefreshing = false
   #failures = 0
   #holdUntilMs = -Infinity
+  #reconnectFromMs = Infinity
   /**
    * The delay that the server asked for. It ends at `notBeforeMs` by the server's time, and at
    * `latestMs` on the monotonic clock at the latest.
@@ -135,6 +137,11 @@ export class LocalFallbackRefresh {
     this.#nextAskMs = -Infinity
   }
 
+  /** A caller waits. Shortens the backoff if the last attempt failed to connect. */
+  reconnectSoon(): void {
+    this.#holdUntilMs = Math.min(this.#holdUntilMs, this.#reconnectFromMs)
+  }
+
   /** The user accepts, for one attempt, what sending the refresh token from here may cost. */
   allow(): void {
     this.#isAllowedOnce = true
@@ -173,6 +180,7 @@ export class LocalFallbackRefresh {
     }
     this.#failures += 1
     this.#holdUntilMs = at.now + backoffMs(this.#failures, this.#random)
+    this.#reconnectFromMs = end.type === "unsent" ? reconnectFromMs(end.cause, at.now) : Infinity
     if (end.type === "rejected") this.refuse(lineage, end.cause)
     if (end.type === "misconfigured") this.#clientRefusedUntilMs = at.now + HOUR_MS
     if (end.type === "retry-later") {

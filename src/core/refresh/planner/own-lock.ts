@@ -15,6 +15,7 @@ import type {
   RefreshLock,
   LockNumber,
 } from "../types.ts"
+import { reconnectFromMs } from "./connection-retry.ts"
 import { type LockWithGiveUpTime, type LastResort, resendFromMs } from "./resend-rules.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
 import { backoffMs } from "./retry-times.ts"
@@ -73,6 +74,8 @@ export class OwnLock {
   #number: LockNumber | null = null
   #phase: Phase = { type: "reported" }
   #resendAfterMs = -Infinity
+  /** Infinity unless the newest request under this lock has failed to connect. */
+  #reconnectFromMs = Infinity
   #isAllowedOnce = false
   #failures = 0
 
@@ -93,6 +96,7 @@ export class OwnLock {
       this.#phase = ours ? { type: "fresh" } : { type: "found", fromMs: -Infinity }
       this.#isAllowedOnce = false
       this.#failures = 0
+      this.#reconnectFromMs = Infinity
     }
   }
 
@@ -116,12 +120,25 @@ export class OwnLock {
   unsent(lock: RefreshLock, cause: CauseCode, at: ClockReadings): void {
     if (this.#number !== lock.number) return
     this.#failures += 1
+    this.#reconnectFromMs = reconnectFromMs(cause, at.now)
     const againMs = at.now + backoffMs(this.#failures, this.#random)
     if (lock.doubt === null) this.#phase = { type: "unsent", cause, againMs }
     else {
       this.#phase = { type: "reported" }
       this.#resendAfterMs = againMs + RESEND_RETRY_MS
     }
+  }
+
+  /**
+   * A caller waits. Shortens the backoff if the newest request failed to connect. A resend is still
+   * due no sooner than `resend-rules.ts` says.
+   */
+  reconnectSoon(): void {
+    const phase = this.#phase
+    if (phase.type === "unsent")
+      this.#phase = { ...phase, againMs: Math.min(phase.againMs, this.#reconnectFromMs) }
+    else if (phase.type === "reported")
+      this.#resendAfterMs = Math.min(this.#resendAfterMs, this.#reconnectFromMs)
   }
 
   /** The planner itself proposes a pair that was received. Any other outcome must be reported. */
@@ -172,6 +189,7 @@ export class OwnLock {
 
   #send(lock: RefreshLock): OwnStep {
     const consent = this.#isAllowedOnce
+    this.#reconnectFromMs = Infinity
     this.#isAllowedOnce = false
     this.#phase = { type: "working" }
     return { type: "spend", lock, consent }

@@ -1,6 +1,7 @@
 /** What the planner remembers between steps. Its rules in this folder share these parts. */
 
 import type { RefreshLock } from "../types.ts"
+import type { ConnectionRetry } from "./connection-retry.ts"
 import type { LocalFallbackRefresh } from "./offline.ts"
 import type { OwnLock } from "./own-lock.ts"
 import type { RetryTimes } from "./retry-times.ts"
@@ -20,6 +21,7 @@ export interface PlannerParts {
   readonly uncommitted: UncommittedPairs
   readonly pairInUse: PairInUse
   readonly retryTimes: RetryTimes
+  readonly connection: ConnectionRetry
   readonly consent: PendingTakeoverConsent
 }
 

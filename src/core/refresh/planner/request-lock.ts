@@ -13,6 +13,8 @@ import type { PlannerView } from "./step-output.ts"
 
 /** If a demand did not result in a refresh lock, ask again after this time. */
 const DEMAND_RETRY_MS = 1_000
+/** The same while the server is unreachable, if a caller waits and if none does. */
+const UNREACHABLE_DEMAND_MS = { awaited: 10_000, otherwise: 60_000 }
 /** Remind the lock holder of an in-doubt refresh this often, because it may have restarted. */
 const HOLDER_DEMAND_MS = 60_000
 /** An offer is valid for this long. */
@@ -135,18 +137,26 @@ export class LockRequests {
     // A member that may hold the refresh lock proposes it without asking the leader first, which
     // saves two messages. If two members do this at once, the second entry has no effect.
     if (isFullMember(state, this.#self)) return this.#proposeLock(need, view)
+    const retryMs = this.#demandRetryMs(view)
     if (leader === this.#self) {
       this.#offer(this.#self, need, view)
       // Look again later, because the member that got the offer may be gone.
-      return output.wakeAt(Math.max(this.#offeredUntilMs, at.now + DEMAND_RETRY_MS))
+      return output.wakeAt(Math.max(this.#offeredUntilMs, at.now + retryMs))
     }
-    const due = this.#demandSentMs + DEMAND_RETRY_MS
+    const due = this.#demandSentMs + retryMs
     if (due > at.now) return output.wakeAt(due)
     this.#demandSentMs = at.now
     output.needLeader()
     const { epoch, generation } = need
     output.send(leader, { type: "demand", epoch, generation })
-    output.wakeAt(at.now + DEMAND_RETRY_MS)
+    output.wakeAt(at.now + retryMs)
+  }
+
+  /** No lock answers a demand while the server is unreachable, which may last for hours. */
+  #demandRetryMs({ at, state }: PlannerView): number {
+    const { connection } = this.#parts
+    if (!connection.applies(state)) return DEMAND_RETRY_MS
+    return UNREACHABLE_DEMAND_MS[connection.isAwaited(at) ? "awaited" : "otherwise"]
   }
 
   /**
@@ -187,6 +197,7 @@ export class LockRequests {
     // Wait for the next token keys, because a removed member could still decrypt the new pair with
     // the present ones. The planner runs again when there are new keys.
     if (state.hasStaleKeys) return
+    if (!consent && this.#parts.connection.delaysLock(view, this.#parts.output)) return
     const { epoch, generation } = wanted
     const replaces = state.lock?.number ?? null
     const holder = this.#self
@@ -242,6 +253,7 @@ export class LockRequests {
   }
 
   #heldByLog({ at, state }: PlannerView, force = false): number | null {
-    return this.#parts.retryTimes.heldUntil(state, at, force)
+    const { connection, retryTimes } = this.#parts
+    return retryTimes.heldUntil(state, at, force, connection.replacesBackoff(state, at))
   }
 }

@@ -114,10 +114,16 @@ export class RetryTimes {
    * When the next attempt may begin. Null if it may begin now.
    *
    * @param force the user insists on an attempt.
+   * @param skipsBackoff see `ConnectionRetry.replacesBackoff`.
    */
-  heldUntil(state: ClusterState, at: ClockReadings, force = false): number | null {
+  heldUntil(
+    state: ClusterState,
+    at: ClockReadings,
+    force = false,
+    skipsBackoff = false,
+  ): number | null {
     const until = Math.max(
-      this.#holdUntilMs,
+      skipsBackoff ? -Infinity : this.#holdUntilMs,
       this.#heldByServer(withCorrectedIssueDate(state, at), at, force),
       force ? -Infinity : this.#heldByRefusedClient(state, at),
       this.#heldBySecondRequest(state, at),

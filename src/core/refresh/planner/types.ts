@@ -56,6 +56,8 @@ export type PlannerInput =
    * a failure is over, because another command may have caused that failure.
    */
   | { readonly type: "hurry" }
+  /** The effect `connect` has finished. `failure` is null if the connection was made. */
+  | { readonly type: "connect-ended"; readonly failure: CauseCode | null }
   /** No caller needs a token for another target any more. */
   | { readonly type: "needless" }
   /** A caller has used the token, so it is worth refreshing it before it expires. */
@@ -125,6 +127,8 @@ export type PlannerEffect =
    * it. `cause` says why no request was sent, if none was.
    */
   | { readonly type: "judge"; readonly lock: RefreshLock; readonly cause: CauseCode | null }
+  /** Connect to the token endpoint, and send nothing. See `connection-retry.ts`. */
+  | { readonly type: "connect" }
   /** Send this pair's refresh token without the refresh lock. */
   | { readonly type: "spend-offline"; readonly pair: TokenPair; readonly consent: boolean }
   /**
@@ -144,6 +148,13 @@ export type PlannerEffect =
 export interface PlannerOptions {
   readonly self: MemberId
   readonly refreshPolicy: RefreshPolicy
+  /**
+   * See `connection-retry.ts`. A fleet keeps the shared backoff, because each of its processes
+   * would connect for each login.
+   *
+   * @defaultValue false
+   */
+  readonly retriesConnection?: boolean | undefined
   /** Returns true if this device has a standby login. `eager` then takes no risk. */
   readonly hasStandby?: (() => boolean) | undefined
   /**
