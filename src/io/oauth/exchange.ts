@@ -7,7 +7,7 @@
 import type { ClientRequest, IncomingMessage } from "node:http"
 import type { Socket } from "node:net"
 import { errorCodeOrNull } from "../../core/base/errors.ts"
-import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
+import { ORDER_SEND_TIMEOUT_MS, RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import type { Exchange, ExchangePhase, PreparedRequest } from "../../core/oauth/types.ts"
 import type { ExchangeOptions, SendExchange } from "../../core/ports/token-endpoint.ts"
@@ -62,6 +62,7 @@ class Attempt {
   #done = false
   #head: { readonly status: number; readonly headers: readonly Header[] } | null = null
   #timer: NodeJS.Timeout | undefined
+  #connectTimer: NodeJS.Timeout | undefined
   #socket: Socket | undefined
   #outgoing: ClientRequest | undefined
 
@@ -83,6 +84,8 @@ class Attempt {
     if (signal?.aborted) return cancel()
     signal?.addEventListener("abort", cancel)
     this.#timer = setTimeout(() => this.#outOfTime(), timeoutMs)
+    // A refresh may not be sent over a later connection, so waiting for one only keeps the lock.
+    this.#connectTimer = setTimeout(() => this.#end("TIMEOUT"), ORDER_SEND_TIMEOUT_MS)
     try {
       // Check the headers before the claim, because an attempt that is claimed and then fails on a
       // header would count as sent.
@@ -135,6 +138,7 @@ class Attempt {
 
   #claimAndSend(target: Target): void {
     if (this.#done) return
+    clearTimeout(this.#connectTimer)
     this.#connected = true
     this.#phase = "claim"
     try {
@@ -213,6 +217,7 @@ class Attempt {
     if (this.#done) return
     this.#done = true
     clearTimeout(this.#timer)
+    clearTimeout(this.#connectTimer)
     const failure = code === null ? null : { phase: this.#phase, code }
     const response =
       this.#head === null

@@ -1,7 +1,6 @@
 /** Finds out whether a refresh request could reach its endpoint, and sends nothing to it. */
 
 import type { CauseCode } from "../../core/oauth/types.ts"
-import { ORDER_SEND_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import { sendExchange } from "./exchange.ts"
 
 /**
@@ -11,7 +10,7 @@ import { sendExchange } from "./exchange.ts"
  * @returns why that failed, or null.
  */
 export async function tryConnection(url: string, signal: AbortSignal): Promise<CauseCode | null> {
-  const options = { claim: () => false, signal, timeoutMs: ORDER_SEND_TIMEOUT_MS }
+  const options = { claim: () => false, signal }
   const { connected, failure } = await sendExchange({ url, headers: [], body: "" }, options)
   return connected ? null : (failure?.code ?? "UNKNOWN")
 }
