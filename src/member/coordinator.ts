@@ -3,7 +3,7 @@
  * each command does is in commands.ts.
  */
 
-import type { CommandTable } from "../core/ports/commands.ts"
+import type { CommandName, CommandTable } from "../core/ports/commands.ts"
 import type { MemberCoordinator, TokenSource } from "../core/ports/coordinator.ts"
 import { assembleMember } from "./assemble.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
@@ -15,6 +15,18 @@ import type { MemberOptions, StorageWitnessLink } from "./types.ts"
 const KICK_MS = 1_000
 /** How long `confirmState` waits for a quorum, in ms. */
 const CONFIRM_MS = 10_000
+/**
+ * The commands that a user gives after repairing something. They end a backoff, as `confirmState`
+ * does, with which a login begins. `configure` is missing because processes also send it unasked.
+ */
+const ENDS_BACKOFF: ReadonlySet<CommandName> = new Set([
+  "admit",
+  "login",
+  "recover",
+  "remove",
+  "take-over",
+  "witness-storage",
+])
 
 export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
   /**
@@ -78,6 +90,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
     provider: () => loginRunner.commands.provider(),
     run: (command, argument) =>
       networkStart.after(() => {
+        if (ENDS_BACKOFF.has(command)) endBackoff(member, options)
         storageWitness?.wanted()
         return commands[command](argument)
       }),
@@ -88,9 +101,19 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
     },
     resume: () => member.woke(),
     catchUp: () => networkStart.after(async () => storageWitness?.look()),
-    confirmState: () => networkStart.after(() => views.confirmed(CONFIRM_MS).then(() => true)),
+    confirmState: () =>
+      networkStart.after(() => {
+        endBackoff(member, options)
+        return views.confirmed(CONFIRM_MS).then(() => true)
+      }),
     watchStatus: (listener) => loginRunner.changes.subscribe(listener),
   }
+}
+
+/** Leaves the wait for a resend, a `Retry-After` and the rate limit as they are. */
+function endBackoff({ login }: Member, { storageWitness }: ClusterCoordinatorOptions): void {
+  storageWitness?.endBackoff()
+  if (login.loginRunner.planner.waitsForConnection) login.loginRunner.decide({ type: "hurry" })
 }
 
 function isRefreshingAtStorage(member: Member, options: ClusterCoordinatorOptions): boolean {

@@ -95,6 +95,35 @@ test.for([
   },
 )
 
+describe("a login", () => {
+  async function failedWith(error: StorageError): Promise<{ apart: Apart; times: number[] }> {
+    const apart = await alone()
+    const times = refuse(apart, "read", error)
+    apart.laptop.application.shared.resume()
+    await apart.home.runFor(3_000)
+    return { apart, times }
+  }
+
+  const begins = ({ home, laptop }: Apart): Promise<boolean> =>
+    home.finish(laptop.application.shared.confirmState()).catch(() => false)
+
+  test.for([
+    ["ends the pause after a denial", new StorageError("denied"), true],
+    ["keeps a Retry-After", new StorageError("unavailable", undefined, MINUTE_MS), false],
+  ] as const)("%s", async ([, error, isConfirmed]) => {
+    const { apart } = await failedWith(error)
+    apart.storage.refusal = () => null
+    expect(await begins(apart)).toBe(isConfirmed)
+  })
+
+  test("that is repeated adds three denials at most", async () => {
+    const { apart, times } = await failedWith(new StorageError("denied"))
+    for (let logins = 0; logins < 20; logins += 1) await begins(apart)
+    expect(times.length).toBeGreaterThan(5)
+    expect(shortestGapMs(times.slice(3))).toBeGreaterThanOrEqual(30_000)
+  })
+})
+
 test.for([3_500, 9_000, 19_000])("a refresh takes two writes of %i ms", async (callMs) => {
   const apart = await alone()
   const { home, laptop, storage } = apart

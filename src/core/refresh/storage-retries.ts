@@ -8,7 +8,7 @@ export type RetryReason = "unchanged" | "failed" | "denied" | "server_failed"
 
 /** All times are in ms. */
 interface RetryRule {
-  /** The first pause. Nothing shortens it: no new caller, and no wake. */
+  /** The first pause. No new caller and no wake shortens it, but a user's setup or login does. */
   readonly firstMs: number
   /** Each further pause is this many times as long. */
   readonly growth: number

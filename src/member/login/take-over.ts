@@ -49,6 +49,7 @@ export class TakeOverCommand {
 
   async preview(): Promise<TakeOverPreview> {
     const { clock, views } = this.#options
+    await views.retryStorage()
     const { risk } = this.#assess({ isConfirmed: await views.tryConfirm() })
     const lock = views.applied.lock?.number ?? null
     this.#preview = { lock, isSafe: risk.type === "safe", untilMs: clock.nowMs() + PREVIEW_MS }

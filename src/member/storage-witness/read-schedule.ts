@@ -19,6 +19,11 @@ const FRESH_MS = 5_000
 const IN_DOUBT_READ_MS = 10_000
 /** How many reads look for the first object of a witness that another device has admitted. */
 const FIRST_OBJECT_READS = 9
+/**
+ * How many holds commands may end within five minutes. A login keeps asking while it waits, and a
+ * program may repeat a command, but each denial may open a dialog or count towards a ban.
+ */
+const ENDED_HOLDS = { most: 3, withinMs: 300_000 }
 
 export class ReadSchedule {
   readonly #clock: MemberOptions["clock"]
@@ -33,8 +38,12 @@ export class ReadSchedule {
   #startedAtMs = -Infinity
   /** The pause counts from `atMs`. Null if the next read needs none. */
   #last: { readonly reason: RetryReason; readonly atMs: number } | null = null
-  /** The end of the pause that nothing shortens. The uptime also advances during a sleep. */
+  /** The end of the pause that no caller shortens. The uptime also advances during a sleep. */
   #held = { untilMs: -Infinity, untilUptimeMs: -Infinity }
+  /** The end of the pause that the storage has asked for, by the uptime. */
+  #askedUntilUptimeMs = -Infinity
+  /** When commands have ended a hold, by the uptime. */
+  #endedHoldsMs: readonly number[] = []
 
   constructor(clock: MemberOptions["clock"]) {
     this.#clock = clock
@@ -70,6 +79,16 @@ export class ReadSchedule {
   wanted(): void {
     if (!this.#isWanted) this.resetBackoff()
     this.#wantedUntilMs = this.#clock.nowMs() + WANTED_MS
+  }
+
+  /** The user may just have repaired the access. Only the storage's `Retry-After` still counts. */
+  endBackoff(): void {
+    const uptimeMs = this.#clock.uptimeMs()
+    const recent = this.#endedHoldsMs.filter((atMs) => uptimeMs - atMs < ENDED_HOLDS.withinMs)
+    this.resetBackoff()
+    if (this.#held.untilUptimeMs <= uptimeMs || recent.length >= ENDED_HOLDS.most) return
+    this.#endedHoldsMs = [...recent, uptimeMs]
+    this.#holdFor(Math.min(this.#askedUntilUptimeMs, this.#held.untilUptimeMs) - uptimeMs)
   }
 
   woke(): void {
@@ -109,6 +128,7 @@ export class ReadSchedule {
     // The time for which a call has waited in vain is part of the pause.
     const atMs = problem === "unreachable" ? this.#startedAtMs : this.#clock.nowMs()
     this.#last = { reason, atMs }
+    this.#askedUntilUptimeMs = this.#clock.uptimeMs() + (retryAfterMs ?? 0)
     this.#holdFor(storagePauseMs({ reason, attempts: 1, isAwaited: true, retryAfterMs }))
   }
 
