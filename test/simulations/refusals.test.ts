@@ -7,6 +7,7 @@ import { apiOf, simulatedServer } from "../../cluster/simulate/world/server.ts"
 import type { TokenTarget } from "../../src/core/oauth/targets.ts"
 import { tokenFor } from "../../src/core/ports/coordinator.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Apart } from "./storage-household.ts"
 
 const HOUR_MS = 3_600_000
 const LIFE_SECONDS = 600
@@ -24,7 +25,7 @@ async function useFor(cluster: Cluster, ms: number): Promise<void> {
 }
 
 describe("a server that rejects a network", () => {
-  test("a login that is used in a rejected network causes six requests, then one a day, and continues in another network", async () => {
+  test("a login that is used in a rejected network causes ten requests, then one a day, and continues in another network", async () => {
     const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["cafe1"] })
@@ -32,12 +33,12 @@ describe("a server that rejects a network", () => {
 
     await useFor(cluster, 12 * HOUR_MS)
 
-    expect(server.counts.posts).toBe(6)
+    expect(server.counts.posts).toBe(10)
     expect(cluster.stages()).toEqual(["connecting refused_place_ip_restricted"])
     const lastMs = cluster.status(0).nextAttemptAt ?? 0
     await useFor(cluster, 24 * HOUR_MS)
     expect([server.counts.posts, cluster.status(0).nextAttemptAt]).toEqual([
-      7,
+      11,
       expect.closeTo(lastMs + 24 * HOUR_MS, -5),
     ])
     cluster.member(0).place = "offic"
@@ -59,7 +60,7 @@ describe("a server that rejects a network", () => {
       await cluster.runFor(30_000)
     }
 
-    expect(server.counts.posts).toBeLessThanOrEqual(6)
+    expect(server.counts.posts).toBeLessThanOrEqual(10)
     expect(cluster.all("1.1")).toBe(true)
   })
 
@@ -73,6 +74,45 @@ describe("a server that rejects a network", () => {
     await cluster.until("all have the next token", () => cluster.all("1.2"))
 
     expect(server.counts).toMatchObject({ posts: 2, refreshes: 1, rejected: 0 })
+  })
+
+  test.for([
+    ["has expired", 2 * HOUR_MS],
+    ["was rejected by an API", 0],
+  ] as const)(
+    "a token that %s is replaced a minute later, also after a restart",
+    async ([, ms]) => {
+      const apart = await Apart.paired()
+      const { home, laptop, storage } = apart
+      await apart.open(laptop)
+      const { accessToken: rejected } = await home.getToken(laptop)
+      apart.off(laptop)
+      await home.runFor(ms)
+      home.world.server.setFaults({ refusedPlaces: [laptop.member.place] })
+      await apart.open(laptop)
+      await expect(home.getToken(laptop, { rejected })).rejects.toThrow(/ip_restricted/)
+      await home.runFor(5_000)
+      apart.off(laptop)
+      home.world.server.setFaults({ refusedPlaces: [] })
+      await home.runFor(60_000)
+      await apart.open(laptop)
+      await home.runFor(60_000)
+      storage.callMs = 1_000
+
+      expect((await home.getToken(laptop, { rejected })).accessToken).not.toBe(rejected)
+    },
+  )
+
+  test("a local fallback is retried after a minute", async () => {
+    const cluster = await Cluster.loggedIn({ policy: { type: "multi-use" } })
+    const { server } = cluster.world
+    for (const at of [1, 2]) cluster.member(at).crashMachine()
+    server.setFaults({ refusedPlaces: ["home1"] })
+    cluster.demand(0)
+
+    await cluster.runFor(200_000)
+
+    expect(server.counts.posts).toBe(2)
   })
 
   test("a user can force another attempt after the access token has expired", async () => {

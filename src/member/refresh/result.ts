@@ -201,8 +201,8 @@ export class ResultBuilder {
     // because no other member can have used the refresh token.
     const isFinal = outcome.type === "rejected" || this.#isHarmlessRefusal(outcome)
     if (isResent(sent.sends) && !isFinal) {
-      const isPaused = outcome.type === "retry-later" && outcome.delayMs > REQUEST_LIFE_MS
-      return this.#doubt(isPaused ? withRetryAfter(cause, outcome.delayMs) : cause, sent)
+      const delayMs = delayAfterResendMs(outcome)
+      return this.#doubt(delayMs > REQUEST_LIFE_MS ? withRetryAfter(cause, delayMs) : cause, sent)
     }
     switch (outcome.type) {
       case "unspent":
@@ -376,6 +376,12 @@ export class ResultBuilder {
     const offsetMs = offset === null ? server.nowMs() - wallMs : offset.offsetMs
     return Math.max(0, Math.min(Math.round(startedAtMs + offsetMs), server.nowMs()))
   }
+}
+
+/** A rejected network needs no delay beyond the backoff that all resends have. */
+function delayAfterResendMs(outcome: Outcome): number {
+  if (outcome.type !== "retry-later") return 0
+  return outcome.refusal === "place" ? (outcome.askedMs ?? 0) : outcome.delayMs
 }
 
 /**

@@ -8,6 +8,7 @@ import type { RefreshRequest } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { Outcome } from "../../core/oauth/types.ts"
 import type { LocalFallbackOutcome } from "../../core/refresh/planner/types.ts"
+import { networkBackoffMs } from "../../core/refresh/planner/refusals.ts"
 import { SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
 import {
   type AttemptKey,
@@ -167,6 +168,9 @@ export class OfflineSender {
     const { cause, type } = outcome
     if (type !== "retry-later") return ended({ type: type === "unspent" ? "unsent" : type, cause })
     if (outcome.maybeSpent) return ended({ type: "in-doubt", cause })
-    return ended({ type, cause, ...retryWaitLogFields(outcome, this.#options.server.nowMs()) })
+    const { askedMs = 0, refusal } = outcome
+    const delayMs =
+      refusal === "place" ? Math.max(networkBackoffMs(key.attempt), askedMs) : outcome.delayMs
+    return ended({ type, cause, ...retryWaitLogFields({ delayMs }, this.#options.server.nowMs()) })
   }
 }

@@ -6,6 +6,7 @@
 import { omitUndefined } from "../../core/base/defined.ts"
 import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
+import { keptAfterRefusalUntilMs } from "../../core/refresh/planner/refusals.ts"
 import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
 import {
@@ -59,8 +60,8 @@ export class AccessTokens {
       state.keys !== before.keys ||
       state.pair !== before.pair ||
       state.misconfigured !== before.misconfigured ||
-      decodeRefusalCause(state.lastFailure)?.attempts !==
-        decodeRefusalCause(before.lastFailure)?.attempts
+      (state.failures !== before.failures &&
+        (decodeRefusalCause(state.lastFailure) ?? decodeRefusalCause(before.lastFailure)) !== null)
     if (isOther) this.#token = this.open(state.pair)
   }
 
@@ -139,14 +140,12 @@ export class AccessTokens {
 
   /**
    * Returns the earliest time at which a refresh may bring a new token. That is the expiry of the
-   * current one if the server issues none earlier, or has refused to.
+   * current one if the server issues none earlier, or the next attempt after a rejection.
    */
   #refreshableFromMs(pair: TokenPair): number {
-    const isRefused =
-      pair === this.#state.pair && decodeRefusalCause(this.#state.lastFailure) !== null
-    return isRefused
-      ? expiresAtMs(pair)
-      : (refreshableFromMs({ secrets: this.#secrets, state: this.#state }, pair) ?? 0)
+    const keptMs = pair === this.#state.pair ? keptAfterRefusalUntilMs(this.#state) : null
+    const allowedMs = refreshableFromMs({ secrets: this.#secrets, state: this.#state }, pair)
+    return Math.max(keptMs ?? 0, allowedMs ?? 0)
   }
 
   /**

@@ -56,6 +56,14 @@ interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> 
   readonly refreshesWithoutQuorum: () => boolean
 }
 
+/**
+ * True if nothing delays the next attempt, whose lock may take seconds to reach a storage witness.
+ * The status still has the cause of the last failure meanwhile.
+ */
+function isTakingLock({ holder, nextAttemptAt, storageWitness }: ClusterStatus): boolean {
+  return storageWitness === "ok" && holder === null && nextAttemptAt === null
+}
+
 export class TokenWait {
   readonly token: Promise<CurrentToken>
   readonly #options: TokenWaitOptions
@@ -122,7 +130,7 @@ export class TokenWait {
     // The standby login brings the token, whatever has ended the shared login.
     if (status.stage === "relogin") return
     if (this.#insists && !isFleetRecordUnreadable(status.cause)) return
-    const failsFast = shouldFailFast(status, this.#untilMs)
+    const failsFast = !isTakingLock(status) && shouldFailFast(status, this.#untilMs)
     if (failsFast && !this.#canRecoverFrom(status.cause)) return this.fail(failFastError(status))
     // This program's own settings may mend the problem long before the next attempt.
     const waitMs = failsFast ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()

@@ -3,8 +3,9 @@
  * against the refresh token. Salesforce does so outside the company's network.
  *
  * The login stays, and callers get the current access token while it is valid. The next attempt is
- * made when that token expires. Later ones follow {@link BACKOFF_MS}, and after those there is one
- * attempt a day, unless the network changes or the user forces a refresh.
+ * made when that token expires, or sooner if the network was blamed. Later ones follow
+ * {@link BACKOFF_MS}, and after those there is one attempt a day, unless the network changes or the
+ * user forces a refresh.
  * `core/refresh/refusal-cause.ts` tells how the log keeps the count.
  */
 
@@ -17,17 +18,18 @@ import { type ClusterState, expiresAtMs } from "../types.ts"
 const MINUTE_MS = 60_000
 export const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
+const GROWING_MS = [1, 3, 10, 30, 60, 60, 60].map((minutes) => minutes * MINUTE_MS)
 /**
  * The backoff after each rejection once the access token has expired, counted across the cluster.
  *
- * - `place`: only another network helps, and a change of network causes an attempt anyway.
+ * - `place`: the remedy may not show on this machine, as with another exit of a proxy.
  * - `early`: the server's clock is a little behind, so it still considers the token valid.
  * - `unclear`: often a rate limit that lasts minutes, during which callers have no token.
  */
 const BACKOFF_MS: Readonly<Record<RefusalReason, readonly number[]>> = {
-  place: [HOUR_MS, HOUR_MS, HOUR_MS, HOUR_MS],
+  place: GROWING_MS,
   early: [MINUTE_MS, MINUTE_MS, HOUR_MS, HOUR_MS],
-  unclear: [MINUTE_MS, 3 * MINUTE_MS, 10 * MINUTE_MS, 30 * MINUTE_MS, HOUR_MS, HOUR_MS, HOUR_MS],
+  unclear: GROWING_MS,
 }
 /** The number of the first attempt after the access token has expired. */
 const FIRST_ATTEMPT_AFTER_EXPIRY = 2
@@ -65,7 +67,7 @@ interface RefusalReport {
  * understand the backoff.
  */
 export function refusalReport(
-  state: Pick<ClusterState, "lastFailure" | "pair">,
+  state: Pick<ClusterState, "failures" | "lastFailure" | "pair">,
   answer: RefreshRejection,
 ): RefusalReport {
   const { cause, delayMs } = ownReport(state, answer)
@@ -74,9 +76,14 @@ export function refusalReport(
   return { cause: withRetryAfter(cause, askedMs), delayMs: Math.max(delayMs, askedMs) }
 }
 
+/** Returns the backoff after this many attempts, the last of which was rejected for its network. */
+export function networkBackoffMs(attempts: number): number {
+  return GROWING_MS[attempts - 1] ?? HOUR_MS
+}
+
 /** The backoff is an hour at most. */
 function ownReport(
-  { lastFailure, pair }: Pick<ClusterState, "lastFailure" | "pair">,
+  { failures, lastFailure, pair }: Pick<ClusterState, "failures" | "lastFailure" | "pair">,
   { atMs, code, network, newestEndsMs, reason }: RefreshRejection,
 ): RefusalReport {
   const before = decodeRefusalCause(lastFailure)
@@ -85,8 +92,10 @@ function ownReport(
   // for.
   const endsMs = reason === "early" ? (newestEndsMs ?? firstEndsMs) : firstEndsMs
   const livesMs = endsMs - atMs
+  // Attempts before the expiry don't count, so that the backoff is short when callers have no token.
+  const isBeforeExpiry = livesMs > 0 && reason === "place"
   const attempts = Math.max(
-    (before?.attempts ?? 0) + 1,
+    (before?.attempts ?? 0) + (isBeforeExpiry ? 0 : 1),
     livesMs > 0 ? 1 : FIRST_ATTEMPT_AFTER_EXPIRY,
   )
   const own = network === null || reason === "early" ? [] : [network]
@@ -98,7 +107,8 @@ function ownReport(
     networks: [...own, ...others],
     reason,
   })
-  if (livesMs > 0) return { cause, delayMs: Math.min(livesMs, HOUR_MS) }
+  const longestMs = isBeforeExpiry ? networkBackoffMs(before === null ? 1 : failures + 1) : HOUR_MS
+  if (livesMs > 0) return { cause, delayMs: Math.min(livesMs, longestMs) }
   return { cause, delayMs: BACKOFF_MS[reason][attempts - FIRST_ATTEMPT_AFTER_EXPIRY] ?? HOUR_MS }
 }
 
@@ -132,7 +142,8 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   if (refusals === null || pair === null) return null
   const { attempts, isOlder, reason } = refusals
   const { force, network, nowMs, pausedUntilMs } = view
-  const endMs = expiresAtMs(pair) + AFTER_TOKEN_END_MS
+  const expiredMs = expiresAtMs(pair) + AFTER_TOKEN_END_MS
+  const endMs = isRetriedBeforeExpiry(state) ? Math.min(pausedUntilMs, expiredMs) : expiredMs
   // Applications can force a refresh too, so forced attempts have a rate limit.
   const forcedMs = (): number =>
     isOlder ? pausedUntilMs : earliestRefreshTimes(pair, state, FORCED_MAX).onDemandMs
@@ -142,6 +153,23 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   if (force) return Math.max(endMs, forcedMs())
   const isDaily = attempts - FIRST_ATTEMPT_AFTER_EXPIRY >= BACKOFF_MS[reason].length
   return Math.max(endMs, pausedUntilMs + (isDaily ? DAY_MS - HOUR_MS : 0))
+}
+
+/** True if the newest rejection blames the network, and its backoff ends while the token is valid. */
+function isRetriedBeforeExpiry({ failures, lastFailure, pair, retry }: ClusterState): boolean {
+  if (pair === null || decodeRefusalCause(lastFailure)?.reason !== "place") return false
+  // A token may live for weeks, and hourly rejections for that long could get the account locked.
+  return failures <= GROWING_MS.length && (retry?.notBeforeMs ?? -Infinity) < expiresAtMs(pair)
+}
+
+/**
+ * Returns until when callers keep a valid token that they want replaced, because the server has
+ * rejected a refresh. By the server's time, and null if it hasn't.
+ */
+export function keptAfterRefusalUntilMs(state: ClusterState): number | null {
+  const { lastFailure, pair, retry } = state
+  if (pair === null || decodeRefusalCause(lastFailure) === null) return null
+  return isRetriedBeforeExpiry(state) ? (retry?.notBeforeMs ?? 0) : expiresAtMs(pair)
 }
 
 /** The most forced attempts in a minute. */

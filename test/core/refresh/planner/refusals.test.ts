@@ -30,7 +30,12 @@ function refused(
   reason: RefusalReason = "place",
 ): ClusterState {
   const { cause, delayMs } = refusalReport(before, { atMs, code: "ip_restricted", network, reason })
-  return { ...before, lastFailure: cause, retry: { cause, delayMs, notBeforeMs: atMs + delayMs } }
+  return {
+    ...before,
+    failures: before.failures + 1,
+    lastFailure: cause,
+    retry: { cause, delayMs, notBeforeMs: atMs + delayMs },
+  }
 }
 
 function untilMs(after: ClusterState, view: Partial<RefusalView> = {}): number | null {
@@ -39,18 +44,28 @@ function untilMs(after: ClusterState, view: Partial<RefusalView> = {}): number |
 }
 
 describe("attempts after a rejection that says nothing against the refresh token", () => {
-  test("the first attempt comes when the access token ends, then four more an hour apart, and then one a day", () => {
+  test("the first attempt comes when the access token ends, and then the backoff grows from a minute to a day", () => {
     let now = refused(LOGGED_IN, END_MS - 1_000)
     expect(untilMs(now)).toBe(END_MS + 1_000)
 
     const pauses = []
-    for (let atMs = END_MS + 1_000; pauses.length < 7;) {
+    for (let atMs = END_MS + 1_000; pauses.length < 8;) {
       now = refused(now, atMs)
       pauses.push((untilMs(now) ?? 0) - atMs)
       atMs = untilMs(now) ?? 0
     }
-    const day = 24 * HOUR_MS
-    expect(pauses).toEqual([HOUR_MS, HOUR_MS, HOUR_MS, HOUR_MS, day, day, day])
+    expect(pauses.map((ms) => ms / 60_000)).toEqual([1, 3, 10, 30, 60, 60, 60, 1_440])
+  })
+
+  test("a rejected network is retried while the token is valid, and from a minute again after that", () => {
+    let now = LOGGED_IN
+    const minutes = []
+    for (let atMs = END_MS - 24 * HOUR_MS; minutes.length < 10; atMs = untilMs(now) ?? 0) {
+      now = refused(now, atMs)
+      minutes.push(Math.round(((untilMs(now) ?? 0) - atMs) / 60_000))
+    }
+
+    expect(minutes).toEqual([1, 3, 10, 30, 60, 60, 60, 1_216, 1, 3])
   })
 
   test("after an unclear rejection, the backoff grows from a minute to a day", () => {
@@ -79,7 +94,7 @@ describe("attempts after a rejection that says nothing against the refresh token
     expect(untilMs(offline, view)).toBe(END_MS + 6_000)
   })
 
-  test("a device in another network tries at once, and after its rejection once an hour", () => {
+  test("a device in another network tries at once, and after its rejection with the backoff", () => {
     const once = refused(LOGGED_IN, END_MS - 1_000)
     const twice = refused(once, END_MS - 500, OFFICE)
 
@@ -91,7 +106,7 @@ describe("attempts after a rejection that says nothing against the refresh token
 
   test("another network causes an attempt at once, also when there is only one a day", () => {
     let now = LOGGED_IN
-    for (let times = 0; times < 6; times += 1) now = refused(now, END_MS)
+    for (let times = 0; times < 8; times += 1) now = refused(now, END_MS)
 
     expect(untilMs(now)).toBe(END_MS + 24 * HOUR_MS)
     expect(untilMs(now, { network: OFFICE })).toBe(-Infinity)
@@ -142,7 +157,7 @@ describe("attempts after a rejection that says nothing against the refresh token
       atMs: END_MS - 9 * HOUR_MS,
       code: "x",
       network: null,
-      reason: "place",
+      reason: "unclear",
     })
 
     expect([soon.delayMs, long.delayMs]).toEqual([1_000, HOUR_MS])
