@@ -22,7 +22,7 @@ function member(): {
     carryOver: { isOpen: false },
     stateMachine: {
       state,
-      refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }),
+      secrets: { refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }) },
     },
     endpoint: () => endpoint,
     targets: { choose: () => null, meaningOfLock: () => ({ type: "plain" }) },

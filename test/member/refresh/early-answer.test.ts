@@ -18,7 +18,7 @@ test("a refresh worker's response that cannot be read fails the attempt, and doe
   const options = {
     stateMachine: {
       state: { pair, lock },
-      refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }),
+      secrets: { refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }) },
     },
     endpoint: () => ({ prepare: () => Promise.resolve({}) }),
     server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },

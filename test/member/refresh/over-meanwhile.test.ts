@@ -12,7 +12,7 @@ test("a member that is closed, removed or restored while its request is being pr
   const options = {
     stateMachine: {
       state: { pair, lock, provider: null },
-      refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }),
+      secrets: { refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }) },
     },
     endpoint: () => ({
       prepare: () => {

@@ -22,7 +22,7 @@ test("a refresh lock in doubt sends nothing more after a rejection of its token 
     self: "a.1",
     stateMachine: {
       state: { pair, lock, provider: null, spenders: [] },
-      refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }),
+      secrets: { refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }) },
     },
     endpoint: () => ({
       prepare: () => Promise.resolve({}),
