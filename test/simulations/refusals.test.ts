@@ -103,6 +103,22 @@ describe("a server that rejects a network", () => {
     },
   )
 
+  test("a device that is apart gets the token that another network has brought", async () => {
+    const apart = await Apart.paired()
+    const { desk, home, laptop } = apart
+    await home.runFor(2 * HOUR_MS)
+    laptop.member.place = "cafe1"
+    home.world.server.setFaults({ refusedPlaces: ["cafe1"] })
+    await apart.open(laptop)
+    expect(await apart.getsToken(laptop)).toBe(false)
+    await home.runFor(5 * 60_000)
+    await apart.open(desk)
+    expect(await apart.getsToken(desk)).toBe(true)
+    apart.storage.callMs = 1_000
+
+    expect(await apart.getsToken(laptop)).toBe(true)
+  })
+
   test("a local fallback is retried after a minute", async () => {
     const cluster = await Cluster.loggedIn({ policy: { type: "multi-use" } })
     const { server } = cluster.world

@@ -64,6 +64,24 @@ describe("when the storage is back, there is a token within 15 s", () => {
   })
 })
 
+test("a device whose caller has given up still learns how another one's refresh has ended", async () => {
+  const apart = await alone()
+  const { desk, home, laptop, storage } = apart
+  const { writes } = storage.counts
+  const outage = new StorageError("unreachable")
+  storage.refusal = (call) =>
+    call === "write" && storage.counts.writes > writes + 1 ? outage : null
+  await apart.getsToken(laptop)
+  apart.off(laptop)
+  storage.refusal = () => null
+  await apart.open(desk)
+  expect(await apart.getsToken(desk)).toBe(false)
+  await home.runFor(2 * MINUTE_MS)
+  await apart.open(laptop)
+  await home.runFor(6 * MINUTE_MS)
+  expect(desk.status()).toMatchObject({ holder: null, stage: "ready" })
+})
+
 test("without a caller, the pauses during an outage grow to five minutes", async () => {
   const apart = await alone()
   const times = refuse(apart, "read", new StorageError("unreachable"))

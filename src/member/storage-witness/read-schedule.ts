@@ -157,7 +157,7 @@ export class ReadSchedule {
   /** An idle device never reads, unless the cluster has got a witness that it hasn't loaded. */
   #needsRead(device: WitnessRunnerView, isLoaded: boolean): boolean {
     if (this.#mustRead) return true
-    if (isLoaded) return this.#isWanted && device.waitsForAbsentDevice
+    if (isLoaded) return device.waitsForAbsentDevice && (this.#isWanted || device.awaitsRefresh)
     // Another device writes the first object of a witness a moment after its admission.
     const isAwaited = device.witness !== null && !device.hasVotingWitness
     const looksAgain = isAwaited && this.#attempts < FIRST_OBJECT_READS

@@ -21,7 +21,7 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 import { advisesNewLogin } from "../../core/status/actions.ts"
-import { needsLoginFirst } from "../../core/status/fail-fast.ts"
+import { needsLoginFirst, permanentFailureOf } from "../../core/status/fail-fast.ts"
 import { callListener } from "../call-listener.ts"
 import {
   checkGetTokenOptions,
@@ -153,7 +153,7 @@ export class TokenSession {
     checkGetTokenOptions(options)
     this.#feed.checkTarget(target)
     if (mode === "cached-only") throw noValidToken()
-    if (!isConfirmed && needsLoginFirst(coordinator.status()))
+    if (!isConfirmed && mayFailFromOldState(coordinator.status()))
       return this.#getAfter(options, (wait) => this.#feed.readStore(wait))
     this.#throwIfRefreshCannotHelp(requirement.force)
     const best = token && bestTokenWhileRateLimited(token, leftMs, requirement, clock)
@@ -298,4 +298,12 @@ export class TokenSession {
       this.#feed.demand(this.#feed.current(null), { target: null, force })
     throw loginRequired(status)
   }
+}
+
+/** True if the call would fail at once, although another device may have ended the problem. */
+function mayFailFromOldState(status: ClusterStatus): boolean {
+  const { cause, storageWitness } = status
+  return (
+    needsLoginFirst(status) || (storageWitness !== undefined && permanentFailureOf(cause) !== null)
+  )
 }
