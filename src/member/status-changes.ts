@@ -21,7 +21,7 @@ import type { Clock } from "../core/ports/clock.ts"
  * All inputs of a stage except since when the refresh lock is held and callers wait, which is
  * remembered here.
  */
-export type StageInput = Omit<StageView, "callerWait" | "lockSinceMs" | "waitSinceMs">
+export type StageInput = Omit<StageView, "callerWait" | "lockSinceMs" | "waitSinceMs" | "wasEnded">
 
 export interface StageSince extends DerivedStage {
   /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
@@ -110,7 +110,12 @@ export class StatusChanges {
     this.rememberLock(watched)
     const { wallMs } = watched
     const openMs = this.#lock === null ? 0 : this.#clock.nowMs() - this.#lock.sinceMs
-    const view = { ...watched, callerWait: this.#callerWait(wallMs), lockSinceMs: wallMs - openMs }
+    const view = {
+      ...watched,
+      callerWait: this.#callerWait(wallMs),
+      lockSinceMs: wallMs - openMs,
+      wasEnded: this.#lastStage?.stage === "relogin",
+    }
     const waitedMs = this.#waitedMs(view)
     const derived = deriveStage(
       waitedMs === null ? view : { ...view, waitSinceMs: wallMs - waitedMs },
@@ -127,9 +132,9 @@ export class StatusChanges {
   /** Returns null if there is nothing to wait for. */
   #waitedMs(view: StageView): number | null {
     const { callerWait, state, wallMs } = view
-    const isNewLogin = this.#lastStage?.stage === "relogin" && state.epoch !== this.#epoch
+    const isNewLogin = view.wasEnded === true && state.epoch !== this.#epoch
     this.#epoch = state.epoch
-    const waits = isWaiting(view, this.#wait.isRunning)
+    const waits = isWaiting(view, this.#wait.isRunning || !this.#callers.isEmpty)
     if (isNewLogin || !waits) this.#wait.stop()
     return waits ? Math.max(this.#wait.run(), wallMs - (callerWait?.sinceMs ?? wallMs)) : null
   }

@@ -275,7 +275,10 @@ export class StatusReport {
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum(),
-      isLoggingOut,
+      expectsQuorum: replicatedLog.expectsQuorum && !isLoggingOut,
+      resendsItself:
+        stateMachine.state.lock?.holder === self &&
+        (view.planner.isSending || view.planner.resendAt(view.at) !== null),
       endedOnDisk: () => this.#endedOnDisk(),
       caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,
@@ -297,8 +300,12 @@ export class StatusReport {
     const { login, membership, replicatedLog } = this.#options
     const { localLogout, loginRunner } = login
     if (!localLogout.isOrdered) return "logged_out"
-    if (replicatedLog.expectsQuorum || membership.rejoin.waitsToRejoin) return null
-    const [inUse, written] = [this.#stateInUse(), this.#writtenState()]
+    if (membership.rejoin.waitsToRejoin) return null
+    const inUse = this.#stateInUse()
+    if (inUse.epoch === 0 && localLogout.endedEpoch === 0) return null
+    // A leader has announced entries that may include a new login.
+    if (replicatedLog.hasQuorum && !replicatedLog.parts.backlog.isEmpty) return null
+    const written = this.#writtenState()
     if (written === null || written.epoch === 0) return null
     if (written.pair === null || localLogout.verdict(written) !== "serve")
       return inUse.pair === null ? "logged_out" : null

@@ -69,14 +69,15 @@ test("listeners are notified when the token ends and when a wait has become too 
 
 test("an attempt that takes too long is reported, counted from the start of the wait", () => {
   const { scheduler, see, told } = setting(-60_000, state(LOGIN))
-  see({ needsRefresh: true })
+  see({ needsRefresh: true, quorum: false })
   scheduler.runFor(3_000)
-  see({ state: state(LOGIN, lock()) })
+  see({ state: state(LOGIN, lock()), quorum: true })
 
   scheduler.runFor(20_000)
 
   expect(told).toEqual([
-    "0 refreshing -",
+    "0 connecting no_quorum",
+    "3000 refreshing -",
     "5250 connecting token_pending",
     "14250 connecting slow_answer",
   ])
@@ -130,4 +131,28 @@ test("an unchanged status is reported once, and sets no timer if only an event c
 
   expect(told).toEqual(["0 relogin never_logged_in"])
   expect(scheduler.pending).toBe(0)
+})
+
+test("a slow refresh that no caller waits for stays silent", () => {
+  const { scheduler, see, told } = setting(-60_000, state(LOGIN, lock()))
+  see({ needsRefresh: true })
+  scheduler.runFor(10_000)
+
+  expect(told).toEqual(["0 refreshing -"])
+})
+
+test("an ended login is still reported when the quorum is lost", () => {
+  const { scheduler, see, told } = setting(0, state(LOGIN, { type: "logout", epoch: 1 }))
+  see({ endedOnDisk: () => "logged_out" })
+  see({ quorum: false, caughtUp: false, expectsQuorum: true })
+  scheduler.runFor(60_000)
+
+  expect(told).toEqual(["0 relogin logged_out"])
+})
+
+test("a lock holder that only lacks the quorum for its resend asks for no login", () => {
+  const { see, told } = setting(-3_600_000, state(LOGIN, lock(), report(2, DOUBT)))
+  see({ quorum: false, resendsItself: true })
+
+  expect(told).toEqual(["0 connecting no_quorum"])
 })

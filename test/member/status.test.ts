@@ -177,7 +177,7 @@ test("a lock holder that lost power is shown as away, and the server is never bl
   cluster.member(holder).crashMachine()
   await cluster.runFor(60_000)
 
-  expect([...causes]).toEqual([null, "token_pending", "holder_away"])
+  expect([...causes]).toEqual([null, "holder_away"])
   expect(cluster.status(other).members[holder]).toMatchObject({ connected: false })
 })
 

@@ -51,13 +51,14 @@ export interface StageView {
   readonly callerWait?: CallerWait | undefined
   /** Since when {@link isWaiting} holds, in ms since 1970. Absent if it doesn't. */
   readonly waitSinceMs?: number | undefined
-  /**
-   * Returns why the login has ended according to this member's disk. Null if it hasn't, or if a
-   * quorum is about to say more.
-   */
+  /** Returns why the login has ended according to this member's disk. Null if it hasn't. */
   readonly endedOnDisk?: (() => StageCause) | undefined
-  /** True if this device's user has logged out, and the log doesn't have that yet. */
-  readonly isLoggingOut?: boolean | undefined
+  /** True if an election or a read of the storage is about to bring a quorum. */
+  readonly expectsQuorum?: boolean | undefined
+  /** True if the last stage was `relogin`. Only news of another login then ends it. */
+  readonly wasEnded?: boolean | undefined
+  /** True if this member holds the refresh lock, and is resending or will with a quorum. */
+  readonly resendsItself?: boolean | undefined
   /** True if this member stopped because its store failed. */
   readonly stopped: boolean
   /** True if this member stopped because the others use a newer quorate. @defaultValue false */
@@ -158,15 +159,15 @@ export function loginExpiresSoon(
 /**
  * True if callers have no usable token and one is wanted, or if no token will follow this one.
  *
- * @param wasWaiting keeps a wait going between two attempts.
+ * @param isAwaited true if a caller has asked for a token, or if the wait has begun before.
  */
-export function isWaiting(view: StageView, wasWaiting: boolean): boolean {
-  const { callerWait, needsRefresh, state, wallMs } = view
+export function isWaiting(view: StageView, isAwaited: boolean): boolean {
+  const { callerWait, state, wallMs } = view
   if (callerWait !== undefined) return true
   const { isEnding = false, stage } = stageOf(view)
   if (stage === "ready") return isEnding
-  if (stage === "refreshing") return state.pair === null || wallMs >= expiresAtMs(state.pair)
-  return stage !== "retrying" || wasWaiting || needsRefresh || state.lock !== null
+  if (stage === "connecting" || stage === "relogin") return true
+  return isAwaited && state.pair !== null && wallMs >= expiresAtMs(state.pair)
 }
 
 export function deriveStage(view: StageView): DerivedStage {
@@ -183,10 +184,10 @@ export function deriveStage(view: StageView): DerivedStage {
 
 function stageAfterSilence(view: StageView, sinceMs: number): DerivedStage {
   const derived = stageOf(view)
-  const { quorum, reachable, restored, state, stopped } = view
+  const { expectsQuorum, quorum, reachable, state } = view
   if (derived.stage === "relogin") return derived
-  const ended = quorum || stopped || restored === true ? null : (view.endedOnDisk?.() ?? null)
-  if (ended !== null) return stageNow("relogin", ended)
+  const ended = quorum || expectsQuorum === true ? null : unconfirmedEnd(view)
+  if (ended !== null) return ended
   if (derived.stage === "connecting" || derived.isEnding === true) return derived
   if (derived.cause !== null) return { ...derived, stage: "connecting" }
   // Until then, a lock holder that has lost power may still look connected.
@@ -203,7 +204,7 @@ function stageOf(given: StageView): DerivedStage {
   const { state, wallMs } = view
   const { pair, lock } = state
   if (view.removed === true) return stageNow("relogin", "removed")
-  const ended = endedLogin(view)
+  const ended = endedLogin(view) ?? (view.wasEnded === true ? unconfirmedEnd(view) : null)
   if (ended !== null) return ended
   if (pair === null)
     return stageNow("connecting", view.stopped ? stopCause(view) : startCause(view))
@@ -231,10 +232,10 @@ function canRenew({ mayResend, quorum, refreshesAlone, state, stopped }: StageVi
 }
 
 function startCause(view: StageView): StageCause {
-  const { causeWithoutQuorum, isLoggingOut, quorum, restored, state } = view
+  const { causeWithoutQuorum, quorum, restored, state } = view
   if (restored === true) return "restored"
-  // The user sees this at once. Callers still wait, so that a short command passes the logout on.
-  if (isLoggingOut === true) return "logged_out"
+  // The user sees this at once. Callers still wait, because a quorum may bring a newer login.
+  if (view.endedOnDisk?.() === "logged_out") return "logged_out"
   // A device that is alone decides in a moment, and others may have to be started first.
   const usual = state.members.length > 1 ? "no_quorum" : "starting"
   return quorum ? "starting" : (causeWithoutQuorum ?? usual)
@@ -264,6 +265,12 @@ function endedLogin({ state, quorum, caughtUp, stopped }: StageView): DerivedSta
   }
   // There may be a new login on another device, and only a quorum knows.
   return state.dead !== null && quorum ? stageNow("relogin", state.dead.cause) : null
+}
+
+/** Returns the stage if the login has ended as far as this member knows without a quorum. */
+function unconfirmedEnd({ endedOnDisk, restored, stopped }: StageView): DerivedStage | null {
+  const cause = stopped || restored === true ? null : (endedOnDisk?.() ?? null)
+  return cause === null ? null : stageNow("relogin", cause)
 }
 
 /** The cause of a problem that the user need not see yet, because the token is valid. */
@@ -363,6 +370,7 @@ function stageWhileWaiting<Code extends CauseCode>(
   const stuckMs = (isLost ? sinceMs : Math.max(sinceMs, expiresAtMs(pair))) + STUCK_AFTER_MS
   if (!view.caughtUp || view.mayResend) return stageNow("connecting", cause)
   if (view.wallMs < stuckMs) return stageNow("connecting", cause, stuckMs)
+  if (view.resendsItself === true) return stageNow("connecting", view.quorum ? cause : "no_quorum")
   return stageNow("relogin", "stuck")
 }
 
