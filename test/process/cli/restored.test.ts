@@ -6,6 +6,7 @@
 import { existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
 
 import { expect, test } from "vitest"
 
@@ -25,6 +26,17 @@ function notesAbout(profile: string): readonly string[] {
   )
   expect(paths).not.toEqual([])
   return paths
+}
+
+/** The index of the last entry on the profile's disk. */
+function lastIndexOf(profile: string): number {
+  const db = new DatabaseSync(join(profile, "state.db"), { readOnly: true, timeout: 5_000 })
+  try {
+    const positions = "SELECT position FROM log UNION SELECT position FROM snapshot"
+    return Number(db.prepare(`SELECT max(position) AS last FROM (${positions})`).get()?.["last"])
+  } finally {
+    db.close()
+  }
 }
 
 function deleteNotesAbout(profile: string): void {
@@ -153,8 +165,12 @@ test.each(["its profile", "its home folder, with the notes about the profile,"])
     expect((await one.run("token", "--force", "--timeout", "5")).code).not.toBe(0)
     const [phone = [], desk = []] = others
     // If the leader's last entry has reached only the desk, the phone sends the user there.
+    const [ofPhone = 0, ofDesk = 0] = ["phone", "desk"].map((name) =>
+      lastIndexOf(join(one.directory, name)),
+    )
+    const isDeskAhead = ofDesk > ofPhone
     const onPhone = (await one.json("recover", "--yes", ...phone)).value
-    const isDeskAhead = JSON.stringify(onPhone).includes("has newer data")
+    expect(JSON.stringify(onPhone).includes("has newer data")).toBe(isDeskAhead)
     const [best, other] = isDeskAhead ? [desk, phone] : [phone, desk]
     const recovery = isDeskAhead ? (await one.json("recover", "--yes", ...desk)).value : onPhone
     expect(recovery).toMatchObject({ recovered: true })
