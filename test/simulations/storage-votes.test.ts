@@ -172,20 +172,23 @@ test("two connected devices of three both follow the storage, and share each new
   expect(laptop.status()).toMatchObject({ epoch: 2, leader: apart.witnessOf(laptop) })
 })
 
-test("a restored device gets its vote back when it meets one other device", async () => {
-  const apart = await optedIn(3)
-  const { desk, home, laptop } = apart
-  const image = laptop.member.disk.image()
-  await apart.visits(laptop)
-  laptop.member.restore(image)
-  expect(await apart.visits(laptop)).toEqual([false])
-  await together(apart, [desk, laptop])
-  for (let minute = 0; minute < 2; minute += 1) {
-    await home.runFor(60_000)
-    home.connect()
-  }
-  expect(await failuresAlone(apart)).toEqual([])
-})
+test.for([2, 3])(
+  "a restored device of %i keeps the login and its vote when it meets one other",
+  async (count) => {
+    const apart = await optedIn(count)
+    const { desk, home, laptop } = apart
+    const image = laptop.member.disk.image()
+    await apart.visits(laptop)
+    laptop.member.restore(image)
+    expect(await apart.visits(laptop)).toEqual([false])
+    await together(apart, [desk, laptop])
+    for (let minute = 0; minute < 2; minute += 1) {
+      await home.runFor(60_000)
+      home.connect()
+    }
+    expect(await failuresAlone(apart)).toEqual([])
+  },
+)
 
 test("removing the storage leads back to a majority of the devices, and ends the consent", async () => {
   const apart = await optedIn(3)
