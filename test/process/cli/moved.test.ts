@@ -17,7 +17,7 @@ test.runIf(hasNetworks).each([
   ["with a new ticket", "ticket", "the ticket tells where the other one is now"],
   ["on both at the same time", "search", "run `quorate up` there now, too"],
   ["on a third one a moment later", "late", "isn't connected. If it has moved to another network"],
-  ["with a storage witness doesn't wait, and", "storage", '"desk" isn\'t connected'],
+  ["with a storage witness doesn't wait, and", "storage", null],
 ])(
   "`up` %s brings devices together that have all moved",
   { tags: "full", timeout: 300_000 },
@@ -34,7 +34,7 @@ test.runIf(hasNetworks).each([
     expect(stdout, stderr).toMatch(
       /^the devices are connected\nthe devices have moved\n[^]*the devices have found each other\n$/,
     )
-    expect(stderr).toContain(says)
+    expect(stderr.includes(says ?? "run `quorate up` there within")).toBe(says !== null)
     expect(stderr).not.toContain("no response from")
   },
 )

@@ -61,7 +61,10 @@ export async function findDevices(
   // A user who gives a ticket wants to know whether that device was reached.
   const isDoneHere = (status: ClusterStatus): boolean =>
     isConnectedToOthers(status) || (ticket === null && hasQuorumWithStorage(status))
-  const isEnough = isBackground ? isConnectedToAll : isDoneHere
+  // After `quorate reset` has left the cluster, it waits until nothing has the profile open.
+  const isOver = (status: ClusterStatus): boolean =>
+    isConnectedToAll(status) || status.cause === "removed"
+  const isEnough = isBackground ? isOver : isDoneHere
   await withSession(context, async (session) => {
     await waitForClusterState(session, signal)
     if (ticket !== null) {
@@ -95,7 +98,8 @@ export async function findDevices(
     await waitForClusterState(session, signal, FIND_DEVICES_MS)
     if (await waitUntil(session, signal, PAUSE_MS, isConnectedToAll)) return
     spawnDetached(["up", "--background", "--profile", profile], "")
-    if (!isDoneHere(session.status())) return
+    // With a storage witness, it is normal that the others are off.
+    if (!isConnectedToOthers(session.status()) || hasQuorumWithStorage(session.status())) return
     const names = namesOf(missingDevices(session.status()))
     output.note(
       `${names} isn't connected. If it has moved to another network, run \`quorate up\` there within ${LOOKING_MS / 1_000} s`,
