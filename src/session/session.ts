@@ -348,15 +348,20 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   async setWitnessStorage(
     url: string,
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    options: {
+      readonly signal?: AbortSignal | undefined
+      readonly vote?: boolean | undefined
+    } = {},
   ): Promise<void> {
     this.alive(options)
     const { signal } = this.#untilClosed({ signal: parseSignalOption(options) })
     signal.throwIfAborted()
     const before = this.status()
-    const request = witnessRequest(url, this.#parts.witnessKeys)
+    const { vote = false } = options
+    if (typeof vote !== "boolean") throw usageError("INVALID_OPTIONS", "vote: must be a boolean")
+    const request = { ...witnessRequest(url, this.#parts.witnessKeys), ...(vote && { vote }) }
     const setup = raceWithAbort(this.#parts.coordinator.run("witness-storage", request), signal)
-    await keepAliveDuring(setup.then(() => waitForWitness(this, before, signal)))
+    await keepAliveDuring(setup.then(() => waitForWitness(this, before, signal, { vote })))
   }
 
   async invite(options: InviteOptions = {}): Promise<OpenInvitation> {

@@ -284,9 +284,13 @@ export interface Session {
    * Does the same as the option `cluster.witnessStorage`, but at once, and also adds a storage
    * witness again that was removed. Waits up to a minute until two devices and the storage vote,
    * unless another device has to join or to get the URL first. The setup is complete once
-   * `status().members` has three voters. Until then, `describeStage(status()).advice` says which
+   * `status().members` has 3 or more voters. Until then, `describeStage(status()).advice` says which
    * device is needed. A call with another URL replaces one that is still checking its storage.
    *
+   * @param options.vote gives this device a vote although two others have one, so that it gets
+   *   tokens alone. That needs another device to be on, and locks out versions before 0.10.0. First
+   *   have the user confirm the warning of the action `vote` in the advice. An eighth device gets
+   *   `DECLINED`.
    * @param options.signal ends the wait. A storage that passes its check is still used.
    * @throws QuorateError `INVALID_OPTIONS` if the storage is unsuitable or denies access;
    *   `STORE_UNREACHABLE`; `ALREADY_INITIALIZED` if the witness is at another URL; `UPDATE_NEEDED`,
@@ -296,7 +300,7 @@ export interface Session {
    */
   setWitnessStorage(
     url: string,
-    options?: { readonly signal?: AbortSignal | undefined },
+    options?: { readonly signal?: AbortSignal | undefined; readonly vote?: boolean | undefined },
   ): Promise<void>
   /**
    * Creates a single-use ticket, and admits the device that passes it to `joinCluster`.

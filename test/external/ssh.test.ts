@@ -175,7 +175,8 @@ async function onlySsh() {
     expect(server.counters().refreshes).toBeGreaterThanOrEqual(3)
     expect(server.counters().tokensSentTwice).toBe(0)
   }
-  return { laptop, nas, refreshInTurn, storage }
+  const addDesk = (): Promise<Machine> => network.machine("desk", 4, port)
+  return { addDesk, laptop, nas, refreshInTurn, storage }
 }
 
 test("a server with only SSH open is paired through it, and gets the storage witness that the user names", async () => {
@@ -189,6 +190,28 @@ test("a server with only SSH open is paired through it, and gets the storage wit
   expect(invited.stdout).toMatch(
     /reached only through SSH[^]*Its URL[^]*witness on nas[^]*both devices have/,
   )
+  await refreshInTurn()
+}, 300_000)
+
+test("a third computer with only SSH open gets its vote before the tunnel closes", async () => {
+  const { addDesk, laptop, refreshInTurn, storage } = await onlySsh()
+  const desk = await addDesk()
+  await laptop.quorate("run").prints("started")
+  await laptop.run(["witness", storage])
+  const invitation = laptop.quorate("invite", "--dial", "10.77.0.4:4001")
+  const ticket = await invitation.prints("\n")
+  await desk.run(["join", "-"], ticket)
+
+  const log = join(laptop.home, "terminal")
+  const after = (words: string): string => `until grep -qs "${words}" ${log}; do sleep 1; done`
+  const answers = `${after("y/N")}; echo y; ${after("skip:")}; echo ${storage}; ${after("shares the login now")}`
+  const invited = await script(
+    laptop,
+    `(${answers}) | script -qfec "quorate invite --ssh nas" ${log}`,
+  )
+
+  expect(invited.code, invited.stdout).toBe(0)
+  expect(invited.stdout).toMatch(/Let nas vote[^]*witness on nas[^]*Done\. This device gets tokens/)
   await refreshInTurn()
 }, 300_000)
 

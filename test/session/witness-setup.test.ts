@@ -29,7 +29,7 @@ function statusWith(role: "learner" | "voter"): ClusterStatus {
 }
 
 const wait = (status: ClusterStatus): Promise<void> =>
-  waitForWitness({ status: () => status }, status, new AbortController().signal, 0)
+  waitForWitness({ status: () => status }, status, new AbortController().signal, { withinMs: 0 })
 
 test("a setup with three voters succeeds", async () => {
   await expect(wait(statusWith("voter"))).resolves.toBeUndefined()

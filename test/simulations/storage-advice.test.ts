@@ -53,7 +53,7 @@ test("a restored device is told that only a meeting helps", async () => {
 
   expect(await apart.getsToken(laptop)).toBe(false)
 
-  expect(describeStage(laptop.status()).action).toBe("Connect the devices once.")
+  expect(describeStage(laptop.status()).action).toContain("so that the two connect once")
   expect(advise(laptop.status())).toMatchObject({
     steps: [{ type: "open", devices: ["m0"] }, { type: "recover-lost" }],
     precautions: [],
@@ -112,8 +112,8 @@ test("a device that joins while a voter is off is told to meet it", async () => 
   const third = await home.invite(laptop, "full")
 
   expect(advise(third.status()).precautions).toEqual([
+    { type: "stay-near", devices: ["m0", "m1"], allowsStandby: true },
     { type: "meet", devices: ["m0"] },
-    { type: "stay-near", devices: ["m0", "m1"] },
   ])
   await home.runFor(15_000)
   expect(third.status().ifClosed?.successors).toEqual([laptop.member.id])

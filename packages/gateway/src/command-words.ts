@@ -20,6 +20,7 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   "setProvider()": "`quorate init`",
   "invite()": "`quorate invite`",
   "invite({ dial })": "`quorate invite --dial HOST:PORT`",
+  "setWitnessStorage(url, { vote: true })": "`quorate witness URL --vote`",
   "removeMember()": "`quorate remove`",
   "gateway.secret": "`quorate gateway secret NAME`",
   holderIsGone: "--holder-is-gone",
@@ -50,6 +51,7 @@ export function rewriteHintForCli(hint: string): string {
       "run `quorate logout` to end the login, then delete the profile",
       "run `quorate reset`",
     )
+    .replace("--dial HOST:PORT` there", "$&, or `quorate invite --ssh HOST`")
     .replace("set `cluster.mdns` on each", "run `quorate up` on each at the same time")
     .replace(
       "device, and join with that ticket",

@@ -12,10 +12,18 @@ export interface StageAction {
    * What the button does. `login`: `login()`. `standby-login`: `login({ standby: true })`.
    * `take-over`: `takeOver()`. `join`: asks for a code, and opens the session with it as `ticket`.
    * `remove`: `removeMember(id)` for each of `members`. `recover`: `recover()`. `retry`:
-   * `getToken({ mode: "force", failFast: true })`. Later releases may add types, so skip unknown
-   * ones.
+   * `getToken({ mode: "force", failFast: true })`. `vote`:
+   * `setWitnessStorage(url, { vote: true })`. Later releases may add types, so skip unknown ones.
    */
-  readonly type: "login" | "standby-login" | "take-over" | "join" | "remove" | "recover" | "retry"
+  readonly type:
+    | "login"
+    | "standby-login"
+    | "take-over"
+    | "join"
+    | "remove"
+    | "recover"
+    | "retry"
+    | "vote"
   /** The text on the button. */
   readonly label: string
   /** The risk or the condition, which the user has to confirm first. Absent if there is none. */

@@ -54,6 +54,7 @@ type StageMember = StageStatus["members"][number]
 export interface AdviceMember extends StageMember {
   readonly lastSeen?: number | null | undefined
   readonly invitedBy?: MemberId | undefined
+  readonly release?: string | undefined
   readonly isRestored?: boolean | undefined
 }
 
@@ -109,6 +110,7 @@ export type Step =
         | "usual-action" // the text that `actions` has for the reason
         | "standby-login"
         | "meet" // with any other device, even one that this device doesn't know
+        | "get-vote" // beside the storage, once another device is on
         | "wait-for-caller"
         | "find-devices"
         | "join-network"
@@ -125,6 +127,12 @@ export type Step =
 export type Precaution =
   /** A witness, or else a standby login if `allowsStandby`. */
   | { readonly type: "add-fallback"; readonly allowsStandby: boolean }
+  /** Only `devices` have a vote beside the storage. This one needs one too, or a standby login. */
+  | {
+      readonly type: "stay-near"
+      readonly devices: readonly string[]
+      readonly allowsStandby: boolean
+    }
   /** A new login, because the application wants permissions that this one didn't request. */
   | { readonly type: "grant-scope"; readonly scope: string }
   /** Only if the user confirms that this device replaces `devices`, as after a reinstall. */
@@ -139,7 +147,6 @@ export type Precaution =
         | "invite" // the storage witness needs a second device
         | "finish-setup" // `devices` need the URL, and have to be on until the storage votes
         | "meet" // `devices` don't know the new device, and reject what it writes to the storage
-        | "stay-near" // only `devices` have a vote beside the storage
         | "prepare-inviter" // this device will need a fallback
         | "prepare-newcomer" // the new device will need the URL
       readonly devices: readonly string[]

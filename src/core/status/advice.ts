@@ -12,7 +12,13 @@ import type { RefusalReason } from "../oauth/types.ts"
 import { needsUser, parseCause } from "../refresh/causes.ts"
 import type { Capability } from "../refresh/types.ts"
 import type { Advice, AdviceStatus, Circumstances, StageStatus, Step } from "./advice-types.ts"
-import { allowsStandbyLogin, isThirdDevice, storageProblemOf, whenAlone } from "./alone.ts"
+import {
+  allowsStandbyLogin,
+  isThirdDevice,
+  mayGetVote,
+  storageProblemOf,
+  whenAlone,
+} from "./alone.ts"
 import { isFull, isVoter, mayRefresh, namesOf, otherDevices } from "./devices.ts"
 import type { Stage } from "./stage.ts"
 import { EN } from "./texts-en.ts"
@@ -69,7 +75,7 @@ export function advisesStandbyLogin({ precautions, steps }: Advice): {
 } {
   return {
     now: steps.some(({ type }) => type === "standby-login"),
-    inAdvance: precautions.some((one) => one.type === "add-fallback" && one.allowsStandby),
+    inAdvance: precautions.some((one) => "allowsStandby" in one && one.allowsStandby),
   }
 }
 
@@ -242,6 +248,7 @@ function stepsWithoutQuorum(status: AdviceStatus): readonly Step[] {
   return [
     // The device that wrote an unreadable object may have replaced those that this one knows.
     status.storageWitness === "unreadable" ? { type: "meet" } : { type: "open", devices },
+    ...(mayGetVote(status) ? [{ type: "get-vote" } as const] : []),
     ...(isMinority ? [{ type: "join-network" } as const] : []),
     { type: "find-devices" },
     { type: hasStorage ? "recover-lost-with-storage" : "recover-lost", devices },

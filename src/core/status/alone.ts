@@ -4,6 +4,7 @@
  */
 
 import { isStorageWitness } from "../refresh/state/member-id.ts"
+import { areQuorum, STORAGE_DEVICES_MAX } from "../refresh/votes.ts"
 import type { AdviceMember, AdviceStatus, Circumstances, Precaution } from "./advice-types.ts"
 import {
   isFull,
@@ -25,10 +26,7 @@ export interface WhenAlone {
 export function whenAlone(status: AdviceStatus, circumstances: Circumstances = {}): WhenAlone {
   if (status.cause === "removed" || !mayRefresh(status))
     return { getsTokens: false, precautions: [] }
-  const hasFallback =
-    status.standby === "ready" ||
-    status.standby === "active" ||
-    circumstances.refreshesWithoutQuorum === true
+  const hasFallback = hasStandby(status) || circumstances.refreshesWithoutQuorum === true
   return {
     getsTokens: hasFallback || hasQuorumAlone(status),
     precautions: [...removalOfReplaced(status), ...precautionsFor(status, circumstances)],
@@ -55,10 +53,7 @@ export function hasQuorumAlone(status: AdviceStatus): boolean {
   const voters = status.members.filter(isVoter)
   // The only voter hands its vote to another full member when it closes.
   if (voters.length === 1 && otherDevices(status).some(isFull)) return false
-  const alwaysOn = voters.filter(
-    (one) => one.self || (one.capability === "witness" && !isStorage(one)),
-  )
-  return alwaysOn.length > voters.length / 2
+  return areQuorum(voters, (one) => one.self || (one.capability === "witness" && !isStorage(one)))
 }
 
 /** True if two or more devices and the storage witness are the voters, so each refreshes alone. */
@@ -70,8 +65,15 @@ export function hasVotingStorage({ members }: Pick<AdviceStatus, "members">): bo
   return (storage.votes ?? 1) === devices.length - 1
 }
 
-export function isThirdDevice(status: AdviceStatus): boolean {
+/** True if the storage witness serves other devices, but not this one. */
+export function isThirdDevice(status: Pick<AdviceStatus, "members">): boolean {
   return hasVotingStorage(status) && status.members.some((one) => one.self && !isVoter(one))
+}
+
+/** True if the storage witness would serve this device too, once the user has opted in. */
+export function mayGetVote(status: AdviceStatus): boolean {
+  const served = status.members.filter((one) => isVoter(one) && isFull(one))
+  return isThirdDevice(status) && mayRefresh(status) && served.length < STORAGE_DEVICES_MAX
 }
 
 export function storageProblemOf(status: AdviceStatus): string | null {
@@ -83,13 +85,14 @@ export function storageProblemOf(status: AdviceStatus): string | null {
 
 /**
  * False if a second login is known to revoke the shared one, or if the user may have chosen a
- * storage witness for that reason.
+ * storage witness for this device for that reason.
  */
 export function allowsStandbyLogin({
+  members,
   singleGrant,
   storageWitness,
-}: Pick<AdviceStatus, "singleGrant" | "storageWitness">): boolean {
-  return singleGrant !== true && storageWitness === undefined
+}: Pick<AdviceStatus, "members" | "singleGrant" | "storageWitness">): boolean {
+  return singleGrant !== true && (storageWitness === undefined || isThirdDevice({ members }))
 }
 
 /** An earlier installation keeps its vote, which this device may need, and its keys. */
@@ -102,8 +105,11 @@ function removalOfReplaced(status: AdviceStatus): readonly Precaution[] {
 function precautionsFor(status: AdviceStatus, circumstances: Circumstances): readonly Precaution[] {
   const { cause, fallbackAdvice, standbyRisk, storageWitness } = status
   const { isInviting = false, lacksFallback = fallbackAdvice !== undefined } = circumstances
+  const isRisky =
+    standbyRisk === "limit" || standbyRisk === "suspected" || fallbackAdvice === "witness"
+  const allowsStandby = lacksFallback && allowsStandbyLogin(status) && !isRisky
   if (storageWitness !== undefined)
-    return cause === "restored" ? [] : precautionsWithStorage(status, isInviting)
+    return cause === "restored" ? [] : precautionsWithStorage(status, isInviting, allowsStandby)
   const others = otherDevices(status)
   // An always-on witness is the fallback that the user has chosen.
   if (others.some(({ capability }) => capability === "witness")) return []
@@ -111,15 +117,21 @@ function precautionsFor(status: AdviceStatus, circumstances: Circumstances): rea
   if (!others.some((one) => isFull(one) || isVoter(one)))
     return isInviting ? [{ type: "prepare-inviter", devices: [] }] : []
   if (!lacksFallback) return []
-  const isRisky =
-    standbyRisk === "limit" || standbyRisk === "suspected" || fallbackAdvice === "witness"
-  return [{ type: "add-fallback", allowsStandby: allowsStandbyLogin(status) && !isRisky }]
+  return [{ type: "add-fallback", allowsStandby }]
 }
 
-function precautionsWithStorage(status: AdviceStatus, isInviting: boolean): readonly Precaution[] {
-  // The object is encrypted for a new device only from the next write on.
-  const isTooNew = status.storageWitness === "unreadable" && isThirdDevice(status)
-  const problem = isTooNew ? null : storageProblemOf(status)
+function precautionsWithStorage(
+  status: AdviceStatus,
+  isInviting: boolean,
+  allowsStandby: boolean,
+): readonly Precaution[] {
+  const isThird = isThirdDevice(status)
+  // The URL alone gets it no token, and the object is encrypted for it only from the next write on.
+  const isHarmless =
+    isThird && ["not_configured", "unreadable"].includes(status.storageWitness ?? "")
+  const problem = isHarmless ? null : storageProblemOf(status)
+  // With weighted votes, the object proves its writer to every device.
+  const isWeighted = status.members.some(({ votes }) => votes !== undefined)
   const peers = otherDevices(status).filter(isFull)
   const replaced = replacedDevices(status)
   const voters = peers.filter((one) => isVoter(one) && !replaced.includes(one))
@@ -137,10 +149,15 @@ function precautionsWithStorage(status: AdviceStatus, isInviting: boolean): read
       // Only the leader gives the storage its vote, and only if it has the URL.
       { type: "finish-setup", devices: namesOf(leaders) },
     ],
-    [strangers.length > 0, { type: "meet", devices: namesOf(strangers) }],
-    [isThirdDevice(status) && voters.length > 0, { type: "stay-near", devices: namesOf(voters) }],
+    [
+      isThird && voters.length > 0 && !hasStandby(status),
+      { type: "stay-near", devices: namesOf(voters), allowsStandby },
+    ],
+    [strangers.length > 0 && !isWeighted, { type: "meet", devices: namesOf(strangers) }],
   ]
   return candidates.flatMap(([applies, precaution]) => (applies ? [precaution] : []))
 }
 
+const hasStandby = ({ standby }: AdviceStatus): boolean =>
+  standby === "ready" || standby === "active"
 const isStorage = ({ id }: AdviceMember): boolean => isStorageWitness(id)

@@ -1,8 +1,12 @@
 /** Gives each action of `actions.ts` its label, and states its risk. */
 
+import { sanitizeLine } from "../base/errors.ts"
+import { lacksWeightedVotes } from "../refresh/votes.ts"
 import type { ActionType, StageAction } from "./actions.ts"
 import type { AdviceStatus, Precaution, StageStatus } from "./advice-types.ts"
-import { type AllStageTexts, type PageTexts, pageTexts } from "./texts.ts"
+import { mayGetVote } from "./alone.ts"
+import { namesOf, otherDevices } from "./devices.ts"
+import { type AllStageTexts, type PageTexts, pageTexts, stageTexts } from "./texts.ts"
 
 export function describeAction(
   type: ActionType,
@@ -15,6 +19,8 @@ export function describeAction(
       return { ...action, warning: standbyWarningOf(status, texts) }
     case "remove":
       return { ...action, warning: texts.warnings[type], members: status.distrusted ?? [] }
+    case "vote":
+      return { ...action, warning: voteWarningOf(status, texts) }
     case "take-over":
     case "recover":
       return { ...action, warning: texts.warnings[type] }
@@ -33,8 +39,23 @@ export function actionsOfPrecaution(
   if (precaution.type === "grant-scope") return [describeAction("login", status, texts)]
   if (precaution.type === "remove-replaced")
     return [{ ...describeAction("remove", status, texts), members: precaution.ids }]
-  const offersStandby = precaution.type === "add-fallback" && precaution.allowsStandby
-  return offersStandby ? [describeAction("standby-login", status, texts)] : []
+  const offersVote = precaution.type === "stay-near" && mayGetVote(status)
+  const offersStandby = "allowsStandby" in precaution && precaution.allowsStandby
+  return [
+    ...(offersVote ? [describeAction("vote", status, texts)] : []),
+    ...(offersStandby ? [describeAction("standby-login", status, texts)] : []),
+  ]
+}
+
+/** Returns what a third vote costs, and names the devices that it may lock out. */
+export function voteWarningOf(status: AdviceStatus, texts: AllStageTexts = stageTexts()): string {
+  const own = status.members.find(({ self }) => self)?.release
+  const unsure = otherDevices(status).filter(
+    ({ release }) => release === undefined || lacksWeightedVotes(release, own),
+  )
+  if (unsure.length === 0) return texts.warnings.vote
+  const names = namesOf(unsure).map((name) => sanitizeLine(name))
+  return `${texts.warnings.vote} ${texts.notUpdated.replace("{device}", () => names.join(texts.and))}`
 }
 
 /** Returns what the user should know before a standby login is created. */

@@ -9,7 +9,13 @@ import { sanitizeLine } from "../base/errors.ts"
 import { offeredActions, type StageAction } from "./actions.ts"
 import type { Advice, AdviceStatus, Precaution, StageStatus } from "./advice-types.ts"
 import { advise, advisePage, advisesStandbyLogin } from "./advice.ts"
-import { actionsOfPrecaution, describeAction, standbyWarningOf } from "./describe-actions.ts"
+import {
+  actionsOfPrecaution,
+  describeAction,
+  standbyWarningOf,
+  voteWarningOf,
+} from "./describe-actions.ts"
+import { mayGetVote } from "./alone.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
 import {
   type AllStageTexts,
@@ -21,7 +27,7 @@ import {
 import { areQuorum, isReachable } from "../refresh/votes.ts"
 
 export type { StageAction, StageStatus }
-export { standbyWarningOf }
+export { standbyWarningOf, voteWarningOf }
 export { reasonOf } from "./advice.ts"
 
 export interface StageDescription {
@@ -57,7 +63,7 @@ export interface StageDescription {
      * What is advised, so that the application can offer a button: `add-fallback` (a witness or a
      * standby login), `fix-storage` (`storageWitness` in the status names the problem), `invite` (a
      * second device), `finish-setup` (keep the devices on), `meet` (have two devices on at once),
-     * `stay-near` (the storage serves two other devices), or `remove-replaced` (an earlier
+     * `stay-near` (the storage serves only other devices), or `remove-replaced` (an earlier
      * installation of this device). `grant-scope` asks for a login with more permissions. Later
      * releases may add codes.
      */
@@ -97,10 +103,13 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
 function bannerOnDevice(status: StageStatus, advice: Advice, texts: AllStageTexts): Banner {
   const banner = bannerOf(status, advice, texts)
   if (banner.button !== undefined) return banner
+  const isWaiting = advice.reason === "no_quorum" && banner.action === texts.actions.no_quorum
+  const withoutVote = advice.precautions.find(({ type }) => type === "stay-near")
   const storageProblem = isBrief(status) ? null : advice.storageProblem
   const first = advice.precautions.find(({ type }) => type !== "fix-storage" || !isBrief(status))
   return {
     ...banner,
+    ...(isWaiting && withoutVote && { action: describePrecaution(status, withoutVote, texts) }),
     ...(storageProblem !== null && {
       detail: storageDetail(status, storageProblem, texts),
       action: showsAction(status) ? storageAction(storageProblem, texts) : null,
@@ -281,7 +290,8 @@ export function describePrecaution(
   }
   const { devices, type } = precaution
   const key = type === "finish-setup" && devices.length === 0 ? "finish-setup-here" : type
-  return fill(texts.precautions[key], {
+  const limit = type === "stay-near" && !mayGetVote(status) ? ` ${texts.noVoteLeft}` : ""
+  return fill(texts.precautions[key] + limit, {
     device: devices.join(type === "meet" || type === "remove-replaced" ? texts.and : texts.or),
   })
 }

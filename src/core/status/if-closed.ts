@@ -6,7 +6,7 @@
  * rules of `planner/voters.ts`. So the user is told exactly what will happen.
  */
 
-import { isQuorum } from "../raft/quorum.ts"
+import { isQuorum, isWeighted } from "../raft/quorum.ts"
 import type { Config } from "../raft/types.ts"
 import {
   type MemberPresence,
@@ -59,7 +59,9 @@ export function predictOutlookIfClosed(view: OutlookView): Outlook | null {
   const candidates = there.filter(({ id }) => isFullMember(state, id))
   const none = (cause: OutlookCause): Outlook => ({ successors: [], cause })
   const obstacle = lockObstacle(view, there)
-  const partners = storagePartners(view).filter((id) => view.strangers?.includes(id) !== true)
+  // With weighted votes, the object proves its writer to every device.
+  const strangers = isWeighted(view.config) ? [] : view.strangers
+  const partners = storagePartners(view).filter((id) => strangers?.includes(id) !== true)
   if (partners.length > 0)
     return obstacle === null ? { successors: partners, cause: null } : none(obstacle)
   if (others.every(({ id }) => isStorageWitness(id))) return none("alone")

@@ -251,10 +251,11 @@ export const EN_SETUP = {
     "remove-replaced":
       "If the new device replaces {device}, as after a reinstall, remove {device} while another device is on. Otherwise have them on at the same time once.",
     "stay-near":
-      "The storage witness serves two devices. This one gets new tokens only while it can reach {device}.",
+      "This device has no vote beside the storage witness, so it gets new tokens only while it can reach {device}.",
     "prepare-inviter":
       "Once the new device has joined, each of the two needs a way to work while the other is off.",
-    "prepare-newcomer": "The new device needs the URL of the storage witness, too.",
+    "prepare-newcomer":
+      "The new device needs the URL of the storage witness, too. A third one also needs a vote, which it is offered there.",
   },
   storageProblems: STORAGE_EN as StorageTexts,
   storageDetail: "this device can't use the storage witness: {cause}",
@@ -267,14 +268,18 @@ export const EN_SETUP = {
     remove: "Remove",
     recover: "Recover",
     retry: "Try now",
+    vote: "Let this device vote",
   },
   warnings: {
+    vote: "While the storage is unavailable, a refresh then needs all voting devices. If the storage is lost, they all have to meet, or you have to recover the login. A storage that was restored from a backup, which can cost the login, is noticed less often. Versions of quorate before 0.10.0 are locked out on every device.",
     "take-over":
       "If the login was refreshed in the meantime, this logs all your devices out, and you have to log in again.",
     remove: "A removed device gets no more tokens until it is invited again.",
     recover:
       "Do this only if your other devices are permanently lost or were restored from a backup. If one of them has used the login in the meantime, you have to log in again.",
   },
+  notUpdated: "Not known to be updated: {device}.",
+  noVoteLeft: "At most seven devices can vote, so remove one of them first.",
   nextAttempt: "The next attempt is at {time}.",
   loginNeedsQuorum: "Another of your devices has to be on for that.",
 }

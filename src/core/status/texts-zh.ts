@@ -221,14 +221,15 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
     meet: "{device} 必须与新设备连接一次，否则可能再也得不到令牌。请让两者在同一网络中同时开机。",
     "remove-replaced":
       "如果新设备取代了 {device}（例如重新安装之后），请在另一台设备开机时移除 {device}。否则请让它们同时开机一次。",
-    "stay-near": "存储见证节点只服务两台设备。此设备只有在能连接 {device} 时才能得到新令牌。",
+    "stay-near": "此设备在存储见证节点旁没有投票权，因此只有在能连接 {device} 时才能得到新令牌。",
     "prepare-inviter": "新设备加入后，两台设备都需要能在对方关机时继续工作。",
-    "prepare-newcomer": "新设备也需要存储见证节点的 URL。",
+    "prepare-newcomer": "新设备也需要存储见证节点的 URL。第三台设备还需要投票权，设置时会询问。",
   },
   storageProblems: STORAGE_ZH,
   storageDetail: "此设备无法使用存储见证节点：{cause}",
   storageAction: "{fix}。",
   labels: {
+    vote: "让此设备投票",
     login: "登录",
     "standby-login": "在此设备上登录",
     "take-over": "接管",
@@ -238,11 +239,14 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
     retry: "立即重试",
   },
   warnings: {
+    vote: "此后，存储不可用时，刷新需要所有投票设备。如果存储丢失，它们必须全部互相连接，否则你必须恢复登录。从备份还原存储可能导致登录失效，而且更难被发现。所有设备上低于 0.10.0 的 quorate 都将无法使用。",
     "take-over": "如果此登录在此期间已被刷新，此操作会使所有设备退出登录，需要重新登录。",
     remove: "被移除的设备在重新受邀之前得不到新令牌。",
     recover:
       "仅当其他设备已永久丢失或是从备份恢复的，才应执行此操作。如果其中一台在此期间使用过此登录，则需要重新登录。",
   },
+  notUpdated: "尚不确定是否已更新：{device}。",
+  noVoteLeft: "最多七台设备可以投票，请先移除其中一台。",
   nextAttempt: "将于 {time} 再次尝试。",
   loginNeedsQuorum: "登录时需要另一台设备处于开机状态。",
 }

@@ -63,6 +63,10 @@ export interface StageTexts {
   readonly nextAttempt?: string
   /** Follows the request to log in if there is no quorum. */
   readonly loginNeedsQuorum?: string
+  /** Follows the warning of `vote`, and names the devices that it may lock out. */
+  readonly notUpdated?: string
+  /** Follows the precaution `stay-near` if no further device can vote. */
+  readonly noVoteLeft?: string
   /** Stands between two sentences. */
   readonly fullStop?: string
   /**

@@ -3,7 +3,7 @@
 import { QuorateError } from "../../core/base/errors.ts"
 import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
 import { advise } from "../../core/status/advice.ts"
-import { hasVotingStorage } from "../../core/status/alone.ts"
+import { hasVotingStorage, isThirdDevice } from "../../core/status/alone.ts"
 import type { ClusterStatus, Session } from "../types.ts"
 import { isAnotherConnected, waitUntil } from "../status/wait-for-status.ts"
 
@@ -41,17 +41,22 @@ export function areVotesComing(status: ClusterStatus): boolean {
 }
 
 /**
- * Waits for the three voters, unless the user has to do something on another device first.
+ * Waits for the votes, unless the user has to do something on another device first.
  *
  * @param before the status before this device had the URL.
+ * @param options.vote true if this device has asked for a vote of its own.
  */
 export async function waitForWitness(
   session: Pick<Session, "status">,
   before: ClusterStatus,
   signal: AbortSignal,
-  withinMs: number = SETUP_MS,
+  {
+    vote = false,
+    withinMs = SETUP_MS,
+  }: { readonly vote?: boolean; readonly withinMs?: number } = {},
 ): Promise<void> {
-  const isSettled = (status: ClusterStatus): boolean => setupState(before, status) !== "pending"
+  const isSettled = (status: ClusterStatus): boolean =>
+    setupState(before, status) !== "pending" && !(vote && awaitsVote(status))
   if (await waitUntil(session, signal, withinMs, isSettled)) return
   const message = "the URL is saved, but the storage witness isn't set up yet"
   throw new QuorateError("NO_QUORUM", "retryable", message, {
@@ -59,8 +64,14 @@ export async function waitForWitness(
   })
 }
 
+/** The storage gets its additional vote first. */
+function awaitsVote(status: ClusterStatus): boolean {
+  const isWeighted = status.members.some(({ votes }) => votes !== undefined)
+  return isThirdDevice(status) || (isWeighted && !hasVotingStorage(status))
+}
+
 /**
- * `complete`: two devices and the storage vote. `needs-other-device`: another device has to join,
+ * `complete`: at least two devices and the storage vote. `needs-other-device`: another device has to join,
  * or to get the URL. `pending`: the setup continues while the devices run.
  */
 export function setupState(

@@ -53,8 +53,8 @@ export class Observer {
     const { demands, selector } = this.#parts
     const cluster = clusterFacts(status)
     const waitedMs = demands.waitedMs()
-    const { storageWitness } = status
-    const isAllowed = allowsStandbyLogin({ storageWitness, ...this.#verdict(status) })
+    const { members, storageWitness } = status
+    const isAllowed = allowsStandbyLogin({ members, storageWitness, ...this.#verdict(status) })
     const isPossible = isEnabled && status.epoch > 0 && isAllowed
     return decideLoginSwitch(selection?.standby == null ? "shared" : "standby", {
       cluster,
@@ -128,8 +128,9 @@ export class Observer {
     const isMultiUse = shared.provider()?.replayPolicy.type === "multi-use"
     const lacksFallback = isEnabled && hasLogin && !hasStandby && !isMultiUse
     const { precautions } = advise({ ...status, ...verdict }, { lacksFallback })
-    const advised = precautions.find((one) => one.type === "add-fallback")
-    if (advised === undefined) return verdict
+    const advised = precautions.find((one) => "allowsStandby" in one)
+    if (advised === undefined || (advised.type === "stay-near" && !advised.allowsStandby))
+      return verdict
     return { ...verdict, fallbackAdvice: advised.allowsStandby ? "standby-login" : "witness" }
   }
 }

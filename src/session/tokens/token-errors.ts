@@ -98,6 +98,8 @@ export function loginRequired(status: ClusterStatus): QuorateError {
 const TAKEOVER_HINT = "If the login was not used after its files were copied, call `takeOver()`."
 const ADDRESS_HINT =
   "If one is running, the devices' addresses may have changed. To find them in the same network, set `cluster.mdns` on each."
+const VOTE_HINT =
+  "To give this device a vote, call `setWitnessStorage(url, { vote: true })` while another device is on."
 const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
 
 /** The error of a login that the cluster couldn't store. */
@@ -135,6 +137,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
     action,
     advised,
     addresses,
+    advice.steps.some(({ type }) => type === "get-vote") ? VOTE_HINT : null,
     standby ?? login,
     takeover,
     next,

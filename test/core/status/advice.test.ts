@@ -16,7 +16,7 @@ import { stageTexts } from "../../../src/core/status/texts.ts"
 type Changes = Partial<AdviceStatus> & Circumstances
 
 /** The first is this device. `*` marks a learner, `?` an absent member, and `!` one never met. */
-function members(list: string): Changes {
+function members(list: string, storageVotes?: number): Changes {
   const capabilities = { storage: "witness", server: "witness", tv: "owner-only" } as const
   return {
     members: list.split(" ").map((word, at) => {
@@ -25,6 +25,7 @@ function members(list: string): Changes {
         id: name === "storage" ? `${STORAGE_WITNESS_KEY}.1` : name,
         name,
         self: at === 0,
+        votes: name === "storage" ? storageVotes : undefined,
         role: word.startsWith("*") ? "learner" : "voter",
         capability: capabilities[name as keyof typeof capabilities] ?? "full",
         connected: !/[?!]/.test(word),
@@ -45,6 +46,8 @@ const RESTORED = { ...NO_QUORUM, cause: "restored", restoredFrom: 1, standby: un
 const LOCKED = { stage: "connecting", cause: "holder_away", suspects: ["desk"] } as const
 const LAST_RESORTS = "find-devices, recover-lost desk, remove-stolen desk"
 const WITH_STORAGE = "find-devices, recover-lost-with-storage desk, remove-stolen desk"
+const THIRD = members("*new laptop? desk? storage")
+const WITHOUT_VOTE = `open laptop desk, standby-login, get-vote, ${WITH_STORAGE.replaceAll("desk", "laptop desk")}`
 
 function words(list: readonly (Precaution | Step)[]): string {
   const wordsOf = (one: Precaution | Step): readonly string[] => {
@@ -94,7 +97,11 @@ const TABLE: readonly (readonly [situation: string, Changes, steps: string, prec
   ["a device without the URL", { ...APART, storageWitness: "not_configured" }, "", "fix-storage not_configured"],
   ["a reader without the URL", { ...members("*tv desk laptop storage?"), storageWitness: "not_configured" }, "", ""],
   ["an inviter whose partner is off", { ...APART, isInviting: true }, "", "prepare-newcomer, meet desk"],
-  ["a third device", { ...APART, ...members("*new laptop desk! storage") }, "", "meet desk, stay-near laptop desk"],
+  ["a third device", { ...APART, ...members("*new laptop desk! storage") }, "", "stay-near laptop desk, meet desk"],
+  ["a third device that is alone", { ...ALONE, ...THIRD, storageWitness: "ok" }, WITHOUT_VOTE, "stay-near laptop desk"],
+  ["a container without the URL", { ...ALONE, ...THIRD, storageWitness: "not_configured" }, WITHOUT_VOTE, "stay-near laptop desk"],
+  ["a third device with a standby login", { ...APART, ...THIRD, standby: "ready" }, "", ""],
+  ["a third device that votes", { ...APART, ...members("new laptop desk! storage", 2) }, "", ""],
   ["a device that has replaced another", { ...APART, ...members("new desk! storage") }, "", "meet desk"],
 ]
 
@@ -141,3 +148,33 @@ test.each(["standby-login", "witness"])(
     expect(describeStage(status)).toMatchObject(describePageStage(status))
   },
 )
+
+test("a third device is offered a vote with its costs, and the network isn't blamed", () => {
+  const releases = ["0.10.0", "0.9.0", undefined, "0.11.0"]
+  const all = members("*new laptop? desk? *tv? storage").members ?? []
+  const known = all.map((one, at) => ({ ...one, release: releases[at] }))
+  const { action, advice } = describeStage({
+    ...READY,
+    ...NO_QUORUM,
+    storageWitness: "ok",
+    members: known,
+  })
+
+  expect(action).toMatch(/^This device has no vote .* laptop or desk\.$/)
+  expect(advice?.actions).toMatchObject([
+    { type: "vote", warning: expect.stringMatching(/locked out.* updated: laptop and desk\.$/) },
+  ])
+})
+
+test("an eighth device is told to remove another, and is offered only a standby login", () => {
+  const eighth = { ...APART, ...members("*h a b c d e f g storage", 6) }
+  const { advice } = describeStage({
+    ...READY,
+    members: [],
+    ...eighth,
+    fallbackAdvice: "standby-login",
+  })
+
+  expect(advice?.text).toContain("remove one of them")
+  expect(advice?.actions).toMatchObject([{ type: "standby-login" }])
+})

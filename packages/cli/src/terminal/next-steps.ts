@@ -8,6 +8,7 @@ import {
   type Circumstances,
   describePrecaution,
   describeStorageProblem,
+  isThirdDevice,
   type Precaution,
   type Step,
 } from "#admin/advice"
@@ -34,7 +35,12 @@ export function nextSteps(status: ClusterStatus, isEarly = false): readonly stri
 
 function stepText(step: Step, status: ClusterStatus): string {
   const devices = "devices" in step ? step.devices : []
-  const names = devices.map((name) => quote(name)).join(" or ")
+  const lacksStorage = status.members.some(
+    ({ connected, votes }) => votes !== undefined && !connected,
+  )
+  const needsAll =
+    step.type === "open" && status.cause === "no_quorum" && lacksStorage && !isThirdDevice(status)
+  const names = devices.map((name) => quote(name)).join(needsAll ? " and " : " or ")
   switch (step.type) {
     case "fix-storage":
       return step.problem === "not_configured" ? GIVE_URL : describeStorageProblem(step.problem)[1]
@@ -47,6 +53,8 @@ function stepText(step: Step, status: ClusterStatus): string {
         : `start quorate on ${names}: quorate up`
     case "meet":
       return "if another device was replaced, run this on the new one and here, at the same time: quorate up"
+    case "get-vote":
+      return "to work alone from then on, run this while that device is on: quorate witness URL --vote"
     case "find-devices":
       return "if it runs there, but the devices don't find each other, run this on both at the same time: quorate up"
     case "join-network":
@@ -139,12 +147,13 @@ function commandFor(precaution: Precaution): string | null {
       return `To remove it: ${precaution.devices.map((name) => `quorate remove ${shellWord(name)}`).join("; ")}`
     case "grant-scope":
       return "Run `quorate login`."
+    case "stay-near":
+      return `To give it one, run \`quorate witness URL --vote\`${precaution.allowsStandby ? ". Or run `quorate login --standby`" : ""}.`
     case "invite":
       return "Run `quorate invite`."
     case "prepare-inviter":
       return "Then run `quorate status` here, which says what is left to do."
     case "meet":
-    case "stay-near":
     case "prepare-newcomer":
       return null
     default:

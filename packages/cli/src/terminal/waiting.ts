@@ -2,6 +2,7 @@
 
 import { quote, quotedNames } from "#base/errors"
 import type { ClusterStatus, Session } from "#api/types"
+import { isThirdDevice } from "#admin/advice"
 import { otherDevices } from "#plugin/devices"
 import type { Output } from "./output.ts"
 import { timeOfDayText } from "./text.ts"
@@ -75,7 +76,8 @@ function waitsForQuorum(status: ClusterStatus): Reason {
   const others = otherDevices(status)
   const silent = others.filter(({ connected }) => !connected)
   const devices = quotedNames(silent.length > 0 ? silent : others)
-  const usesStorage = storageWitness !== "not_configured" || others.length === 0
+  const usesStorage =
+    (storageWitness !== "not_configured" && !isThirdDevice(status)) || others.length === 0
   const names = [devices, usesStorage && "the storage witness"].filter(Boolean)
   const isLoading = storageWitness === "ok" || storageWitness === "pending"
   return {

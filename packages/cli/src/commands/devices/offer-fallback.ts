@@ -4,7 +4,7 @@
  */
 
 import { isQuorateError, type QuorateError, quote } from "#base/errors"
-import { advise, advisesStandbyLogin, whenAlone } from "#admin/advice"
+import { advise, advisesStandbyLogin, mayGetVote, whenAlone } from "#admin/advice"
 import type { ClusterStatus } from "#api/types"
 import type { Context } from "../../context.ts"
 import { answered, canAsk, confirmed } from "../../terminal/confirm.ts"
@@ -19,7 +19,7 @@ import { explainStandby, type LogInStandby, STANDBY_CREATED } from "../login/sta
 import { setUpWitness } from "./witness.ts"
 
 const NEW_STORAGE = [
-  "This device gets no new tokens while it can't reach your other devices. A storage witness prevents that: an empty private git repository, through which two devices take turns. It holds only encrypted data.",
+  "This device gets no new tokens while it can't reach your other devices. A storage witness prevents that: an empty private git repository, through which your devices take turns. It holds only encrypted data.",
   "Its URL, such as git@HOST:YOU/quorate.git, or Enter to skip:",
 ].join("\n")
 
@@ -82,7 +82,10 @@ async function askForSetup(
 ): Promise<boolean> {
   const advice = advise(status)
   const first = advice.precautions.find(({ type }) => type !== "remove-replaced")
-  const lacksUrl = first?.type === "fix-storage" && first.problem === "not_configured"
+  const lacksUrl =
+    first?.type === "stay-near"
+      ? status.storageWitness === "not_configured" && mayGetVote(status)
+      : first?.type === "fix-storage" && first.problem === "not_configured"
   if (!canAsk(context.output) || !(lacksUrl || first?.type === "add-fallback")) return false
   // The setup of a storage witness needs the other device.
   const mayAddStorage = lacksUrl || status.quorum

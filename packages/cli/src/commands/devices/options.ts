@@ -52,7 +52,11 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
   program
     .command("witness")
     .argument("<url>", "a private git repository, or s3://BUCKET/KEY")
-    .description("Let a git repository or a bucket vote, so that each of two devices works alone.")
+    .description("Let a git repository or a bucket vote, so that each device works alone.")
+    .option(
+      "--vote",
+      "let this device vote although two others do; locks out versions before 0.10.0",
+    )
     .addHelpText("after", WITNESS_EXAMPLE)
     .action(lazyCommandAction(context, () => import("./witness.ts"), "witness"))
 }
@@ -86,6 +90,7 @@ Example:
 const WITNESS_EXAMPLE = `
 Run it once on each device, with the same URL. The storage holds one encrypted object and never sees a token. git must work without a prompt.
 A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, which are saved encrypted. Run it again to replace them.
+A third device needs --vote, or your answer at a terminal. Up to seven can vote; without the storage, a quorum then needs all of them.
 \`quorate remove storage\` removes the witness.
 
 Example:

@@ -103,10 +103,10 @@ export class SshHost {
   }
 
   /** The URL may contain a token, so it goes through stdin like the ticket. */
-  async setUpWitness(url: string): Promise<void> {
+  async setUpWitness(url: string, vote: boolean = false): Promise<void> {
     const { output } = this.#context
     output.note(`setting up the storage witness on ${this.name}`)
-    const command = `${PATH}read -r url; exec ${this.#quorate()} witness -- "$url"`
+    const command = `${PATH}read -r url; exec ${this.#quorate()} witness ${vote ? "--vote " : ""}-- "$url"`
     if (await this.#runAndShow(command, url)) return output.note("both devices have the URL now")
     throw cliUsageError(
       `${this.name} can't use the storage witness yet`,

@@ -1,6 +1,7 @@
-/** `witness`: makes a git repository or a bucket the third voter, and says what is left to do. */
+/** `witness`: makes a git repository or a bucket a voter, and says what is left to do. */
 
 import { isQuorateError, QuorateError, quotedNames } from "#base/errors"
+import { mayGetVote, voteWarningOf } from "#admin/advice"
 import { isStorageWitness } from "#admin/members"
 import { setupState } from "#admin/witness-storage"
 import { raceWithAbort } from "#internal/session/keep-alive"
@@ -8,6 +9,7 @@ import { describeStage } from "#api/describe"
 import type { ClusterStatus, Session } from "#api/types"
 import { otherDevices } from "#plugin/devices"
 import type { Context } from "../../context.ts"
+import { canAsk, confirmed } from "../../terminal/confirm.ts"
 import { nextSteps, precautionLines, precautionsOf } from "../../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
 import { setUpStorage } from "./storage-setup.ts"
@@ -18,34 +20,46 @@ const WARNING =
   "Never restore the storage from a backup, and don't mirror it: a device could then reuse a refresh token, and the server would revoke the login."
 
 interface WitnessResult {
-  /** True if two devices and the storage vote. */
+  /** True if the storage and at least two devices vote. */
   readonly complete: boolean
   readonly voters: readonly string[]
   readonly text: string
 }
 
-export async function witness(context: Context, url: string): Promise<void> {
-  const { text, ...result } = await setUpWitness(context, url)
+export async function witness(
+  context: Context,
+  url: string,
+  { vote }: { readonly vote?: boolean } = {},
+): Promise<void> {
+  const { text, ...result } = await setUpWitness(context, url, vote)
   context.output.answer({ witness: true, ...result }, context.output.prose(text))
 }
 
 /**
  * Resolves when the setup is complete, or when the user has to continue on another device.
  *
+ * @param isVoteWanted true if the user has already opted in to a vote for this device.
  * @throws QuorateError `NO_QUORUM` if neither happens in time; the errors of `setWitnessStorage`.
  */
-export function setUpWitness(context: Context, url: string): Promise<WitnessResult> {
+export function setUpWitness(
+  context: Context,
+  url: string,
+  isVoteWanted: boolean = false,
+): Promise<WitnessResult> {
   return withSession(context, async (session) => {
     await waitForClusterState(session, context.signal)
     const before = session.status()
+    const vote = await decideVote(context, before, isVoteWanted)
     const stopPrinting = printProgress(context, session)
     const setUp = (): Promise<void> =>
-      raceWithAbort(session.setWitnessStorage(url), context.signal).catch((error: unknown) => {
-        const status = session.status()
-        const isSaved = (status.storageWitness ?? "not_configured") !== "not_configured"
-        const isUnfinished = isSaved && isQuorateError(error) && error.code === "NO_QUORUM"
-        throw isUnfinished ? unfinished(status) : error
-      })
+      raceWithAbort(session.setWitnessStorage(url, { vote }), context.signal).catch(
+        (error: unknown) => {
+          const status = session.status()
+          const isSaved = (status.storageWitness ?? "not_configured") !== "not_configured"
+          const isUnfinished = isSaved && isQuorateError(error) && error.code === "NO_QUORUM"
+          throw isUnfinished ? unfinished(status) : error
+        },
+      )
     await setUpStorage(context, url, setUp).finally(stopPrinting)
     const status = session.status()
     const type = setupState(before, status)
@@ -55,6 +69,28 @@ export function setUpWitness(context: Context, url: string): Promise<WitnessResu
     const voters = status.members.filter(({ role }) => role === "voter").map(({ name }) => name)
     return { complete, voters, text: [result, ...precautionLines(status), WARNING].join("\n") }
   })
+}
+
+/** A user at a terminal reads the costs before deciding. A script gets them as a note. */
+async function decideVote(
+  context: Context,
+  status: ClusterStatus,
+  isWanted: boolean,
+): Promise<boolean> {
+  const isFurtherDevice = otherFullDevices(status).length >= 2
+  if (!mayGetVote(status) && !(isWanted && isFurtherDevice)) return isWanted
+  if (canAsk(context.output)) return askForVote(context, status, "this device")
+  if (isWanted) context.output.note(voteWarningOf(status))
+  return isWanted
+}
+
+export function askForVote(
+  { signal }: Context,
+  status: ClusterStatus,
+  device: string,
+): Promise<boolean> {
+  const offer = `With a vote of its own, ${device} gets tokens while the others are off.`
+  return confirmed(`${offer}\n${voteWarningOf(status)}\nLet ${device} vote?`, signal)
 }
 
 /** Prints each phase once. @returns a function that stops this. */
@@ -80,7 +116,9 @@ function otherFullDevices(status: ClusterStatus): ClusterStatus["members"] {
 function doneText(before: ClusterStatus, status: ClusterStatus): string {
   // What the device still needs follows this text.
   if (precautionsOf(status).length > 0) return "This device uses the storage witness now."
-  const partner = quotedNames(otherFullDevices(status).filter(({ role }) => role === "voter"))
+  const partners = otherFullDevices(status).filter(({ role }) => role === "voter")
+  if (partners.length > 1) return "Done. This device gets tokens while the others are off."
+  const partner = quotedNames(partners)
   // Only a device that has the URL can have added the witness.
   return before.storageWitness === "not_configured"
     ? `Done. This device and ${partner} each get tokens while the other is off.`

@@ -50,10 +50,16 @@ export function agreeToLeave(
   if (text !== null) agree(text)
 }
 
+/** A storage witness with several votes introduces the devices to each other. */
+function hasEndorsements(members: Cluster["members"]): boolean {
+  return members.some(({ votes }) => votes !== undefined)
+}
+
 /** This device can't always tell whether an absent one has heard of the others. */
 export function possibleMeetingText({ members, storageWitness }: Cluster): string | null {
   const staying = members.filter(({ capability, self }) => capability === "full" && self !== true)
   const away = staying.filter(({ connected }) => connected !== true)
+  if (hasEndorsements(members)) return null
   if (storageWitness === undefined || staying.length < 2 || away.length === 0) return null
   return `If ${quotedNames(away)} has never been on together with the other devices, it may get no tokens until it has met them. Have them on at the same time once, in the same network.`
 }
@@ -64,7 +70,7 @@ export function meetingText(
   { members, storageWitness }: Cluster,
 ): string | null {
   const alone = members.filter(({ knowsOnly }) => knowsOnly !== undefined && knowsOnly === going)
-  if (alone.length === 0) return null
+  if (alone.length === 0 || hasEndorsements(members)) return null
   const names = quotedNames(alone)
   const risk =
     storageWitness === undefined
