@@ -202,9 +202,12 @@ function storeFile(db: DatabaseSync, path: string, format: StoreFormat): StoreFi
       throw rememberFailure(error)
     }
   }
-  const transaction = <T>(work: (db: Statements) => T): T =>
-    inTransaction(db, () => work(statements))
-  const { empty, limit } = walCheckpoints(db, format.timeoutMs, wal)
+  const { empty, isEmptyOnDisk, limit } = walCheckpoints(db, format.timeoutMs, wal)
+  const transaction = <T>(work: (db: Statements) => T): T => {
+    const run = (): T => work(statements)
+    const first = inFirstTransaction(db, isEmptyOnDisk, run)
+    return first === null ? inTransaction(db, run) : first.result
+  }
   const file: StoreFile = {
     transaction: (work) =>
       guarded(() => {
@@ -231,6 +234,28 @@ function storeFile(db: DatabaseSync, path: string, format: StoreFormat): StoreFi
   } catch (error) {
     closeSync(wal)
     throw error
+  }
+}
+
+/**
+ * Runs the first transaction of an empty WAL, which a refresh waits for, without the sync of the
+ * WAL's new header. SQLite makes that sync so that a power failure can't leave the old header with
+ * only some of its frames. That can't happen if the disk has neither any more.
+ *
+ * @returns null, without running `work`, if the sync is needed or the WAL isn't empty.
+ */
+function inFirstTransaction<T>(
+  db: DatabaseSync,
+  isEmptyOnDisk: () => boolean,
+  work: () => T,
+): { readonly result: T } | null {
+  if (!isEmptyOnDisk()) return null
+  db.exec("PRAGMA synchronous = OFF")
+  try {
+    // Another process may have written while this one waited for the lock.
+    return inTransaction(db, () => (isEmptyOnDisk() ? { result: work() } : null))
+  } finally {
+    db.exec("PRAGMA synchronous = NORMAL")
   }
 }
 
@@ -416,8 +441,8 @@ function rollback(db: DatabaseSync): void {
 }
 
 /**
- * With these settings SQLite syncs only when it moves the WAL to the main file, because the code
- * here syncs the commits. `secure_delete` overwrites deleted content.
+ * With these settings SQLite syncs only when it starts the WAL or moves it to the main file,
+ * because the code here syncs the commits. `secure_delete` overwrites deleted content.
  */
 const DURABILITY = `PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON;
   PRAGMA secure_delete = ON`

@@ -1,6 +1,6 @@
-/** Keeps the write-ahead log (WAL) of an SQLite file short. `sqlite-file.ts` syncs it. */
+/** Keeps the write-ahead log (WAL) of an SQLite file short. `sqlite-file.ts` syncs commits. */
 
-import { fstatSync } from "node:fs"
+import { fdatasyncSync, fstatSync } from "node:fs"
 import type { DatabaseSync } from "node:sqlite"
 
 export interface WalCheckpoints {
@@ -11,14 +11,37 @@ export interface WalCheckpoints {
    * another process is reading, the WAL may grow by the same length before the next attempt.
    */
   readonly limit: () => void
+  /**
+   * Whether this connection has emptied the WAL and synced that, and nobody has written since. The
+   * answer is certain only while the caller holds the write lock.
+   */
+  readonly isEmptyOnDisk: () => boolean
 }
 
 /** @param wal - the descriptor of the WAL file. */
 export function walCheckpoints(db: DatabaseSync, timeoutMs: number, wal: number): WalCheckpoints {
   let bytesMax = WAL_BYTES_MAX
-  const empty = (): boolean => checkpoint(db, timeoutMs)
+  let emptiedAt: number | null = null
+  // This number changes with each commit of another connection.
+  const dataVersion = (): number =>
+    Number(db.prepare("PRAGMA data_version").get()?.["data_version"])
+  const empty = (): boolean => {
+    emptiedAt = null
+    if (!checkpoint(db, timeoutMs)) return false
+    const version = dataVersion()
+    if (fstatSync(wal).size === 0) {
+      fdatasyncSync(wal)
+      emptiedAt = version
+    }
+    return true
+  }
   return {
     empty,
+    isEmptyOnDisk: () => {
+      if (emptiedAt !== null && (fstatSync(wal).size > 0 || dataVersion() !== emptiedAt))
+        emptiedAt = null
+      return emptiedAt !== null
+    },
     limit: () => {
       const { size } = fstatSync(wal)
       if (size > bytesMax) bytesMax = empty() ? WAL_BYTES_MAX : size + WAL_BYTES_MAX
