@@ -4,7 +4,6 @@ import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild"
 
 import packageJson from "../../package.json" with { type: "json" }
 import { WRAPPER } from "../../packages/cli/src/compiled-code.ts"
-import { late } from "../bundle.ts"
 import { withSenderProgram } from "../sender-program.ts"
 import { ROOT } from "../../cluster/programs.ts"
 
@@ -64,7 +63,7 @@ export async function scripts(): Promise<Scripts> {
     footer: { js: WRAPPER.tail },
     logOverride: { "empty-import-meta": "silent" },
     metafile: true,
-    plugins: [late, separate, withSenderProgram],
+    plugins: [separate, withSenderProgram],
   })
   const sources = outputFiles.map(({ path, text }) => [path.replace(/^.*[/\\]/, ""), text] as const)
   const wide = sources.find(([, text]) => /[^\0-\x7f]/.test(text))

@@ -1,7 +1,7 @@
 // @module-tag long
 
-// Tests what only the packed package does: it has its own cache of compiled code, small
-// versions of `Headers` and `Response`, and few files (see `scripts/bundle.ts`).
+// Tests what only the packed package does: it has its own cache of compiled code, bundled
+// dependencies, and few files (see `scripts/bundle.ts`).
 
 import { execFile } from "node:child_process"
 import { globSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs"
@@ -15,6 +15,8 @@ import { type Lab, lab } from "./cli/quorate.ts"
 import { application } from "./packed.ts"
 import { removeFolder } from "../helpers/folders.ts"
 import * as profiles from "../session/profiles.ts"
+import { ROOT } from "../../cluster/programs.ts"
+import { bundled } from "../../scripts/bundle.ts"
 import { joinCluster } from "../../src/index.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-build-changes-"))
@@ -51,7 +53,7 @@ test.runIf(process.platform === "linux")(
   },
 )
 
-test("the small Response lets oauth4webapi read metadata, tokens and errors", async () => {
+test("the bundled oauth4webapi reads metadata, tokens and errors", async () => {
   const one = await loggedIn()
   one.server.knobs.turnAway = { status: 429, remaining: 1, retryAfter: "1" }
 
@@ -69,6 +71,25 @@ test("the small Response lets oauth4webapi read metadata, tokens and errors", as
   })
 })
 
+test("the build neither edits a dependency, nor gives it a module of quorate", async () => {
+  const entries = { main: "packages/cli/src/main.ts" }
+  const { made } = await bundled({ directory, entries, external: [] })
+  const isDependency = (path: string): boolean => path.includes("node_modules/")
+  const inputs = made
+    .flatMap((one) => Object.entries(one.inputs))
+    .filter(([path]) => isDependency(path))
+  const edited = inputs.filter(([path, { bytes }]) => bytes !== statSync(join(ROOT, path)).size)
+  const substitutes = inputs
+    .flatMap(([, { imports }]) => imports)
+    .filter(
+      ({ external, path }) => !external && !isDependency(path) && !path.startsWith("builtin:"),
+    )
+
+  expect(inputs.some(([path]) => path.includes("oauth4webapi"))).toBe(true)
+  expect(edited.map(([path]) => path)).toEqual([])
+  expect(substitutes).toEqual([])
+})
+
 /** Prints each file that it loads, with the number of the event loop's iteration. */
 const STARTING = `
   import { registerHooks } from "node:module"
@@ -81,7 +102,7 @@ const STARTING = `
       const loaded = next(url, context)
       const text = String(loaded.source)
       const has = (words) => text.includes(words)
-      const isSlow = has("generateKeyPairFromSeed(") || has("a.localeCompare(b)")
+      const isSlow = has("generateKeyPairFromSeed(")
       if (url.startsWith("file:"))
         files.push({ iteration, hasToken, isSlow, bytes: text.length, isLibp2p: has("node_modules/@libp2p/") })
       return loaded

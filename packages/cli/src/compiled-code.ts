@@ -1,8 +1,7 @@
 /**
- * Runs a large script of this package with the code that V8 compiled in an earlier run. Without
- * this, "`quorate token` when it refreshes" takes 56 % more processor time (`npm run bench --
- * start`). With Node's own compile cache it takes 42 % more, because that cache only has what was
- * compiled while the script loaded, and not the functions that ran later.
+ * Runs a large script of this package with the code that V8 compiled in an earlier run. That
+ * saves over a third of a command that refreshes. Node's own compile cache saves much less, because
+ * it only has what was compiled while the script loaded, and not the functions that ran later.
  */
 
 import { createHash, hash } from "node:crypto"
@@ -47,7 +46,7 @@ type Wrapped = (
 ) => void
 
 export interface ScriptFile {
-  /** The script's text within {@link WRAPPER}. Each character must fit into one byte. */
+  /** The script's text within {@link WRAPPER}. */
   readonly source: string
   readonly filename: string
   /**
@@ -92,7 +91,7 @@ export function runPackageScript(
   const bytes = readFileSync(filename)
   const cache = cacheFile(use)
   const compiled = cache === null ? null : readCompiled(cache, bytes)
-  const source = bytes.toString("latin1")
+  const source = bytes.toString()
   const require = createRequire(filename)
   const { href: url } = pathToFileURL(filename)
   const { exports, script } = runScript({ source, filename, compiled, require, load, url })

@@ -6,7 +6,7 @@
 
 import { readFileSync, statSync } from "node:fs"
 import { isIP } from "node:net"
-import { type ConnectionOptions, getCACertificates } from "node:tls"
+import type * as Tls from "node:tls"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { hasFlag } from "./proxy.ts"
@@ -31,14 +31,14 @@ export function authorities(): string[] | undefined {
   if (found === null) return undefined
   // Ask Node each time, because an application can add authorities at any time. A renewed authority
   // may have its old name, and OpenSSL takes the first one with that name.
-  return [...new Set([...found.certificates, ...getCACertificates("default")])]
+  return [...new Set([...found.certificates, ...nodeTls().getCACertificates("default")])]
 }
 
 /**
  * Returns the options for a TLS connection to a host. They are set explicitly, so that
  * NODE_TLS_REJECT_UNAUTHORIZED can't send a refresh token to a forged server.
  */
-export function trustFor(host: string): ConnectionOptions {
+export function trustFor(host: string): Tls.ConnectionOptions {
   const ca = authorities()
   return {
     rejectUnauthorized: true,
@@ -68,7 +68,7 @@ export function readAuthorities(): boolean {
   if (found?.version === version) return false
   // Node reads these files only once in a process, but they are renewed.
   const renewed = (found === null ? [extra] : [extra, ...bundles]).flatMap(certificatesIn)
-  const system = usesOnlyBundled ? null : tryOrNull(() => getCACertificates("system"))
+  const system = usesOnlyBundled ? null : tryOrNull(() => nodeTls().getCACertificates("system"))
   found = { version, certificates: [...renewed, ...(system ?? [])] }
   return found.certificates.length > 0
 }
@@ -76,4 +76,9 @@ export function readAuthorities(): boolean {
 function certificatesIn(file: string): readonly string[] {
   const text = tryOrNull(() => readFileSync(file, "latin1")) ?? ""
   return text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+}
+
+/** An `import` of this module would read all root certificates at each start. */
+export function nodeTls(): typeof Tls {
+  return process.getBuiltinModule("node:tls")
 }

@@ -3,8 +3,8 @@
  * requests to AWS. The length of the response is limited, and the server needs a valid certificate
  * even if the environment turns that check off.
  *
- * This is not `fetch`, because the first use of `fetch` loads and compiles a lot of code, and the
- * first refresh of a process would have to wait for that.
+ * This is not `fetch`, because these requests need the same proxy and certificate authorities as a
+ * refresh, and `fetch` has no options for them.
  */
 
 import type { AgentOptions, IncomingMessage } from "node:http"

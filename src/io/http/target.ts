@@ -1,9 +1,8 @@
 /** Decides which URLs a token may be sent to, and connects to them. */
 
 import { connect as connectTcp, isIP, type Socket } from "node:net"
-import { connect as connectTls } from "node:tls"
 import { isLoopback } from "../../core/oauth/loopback.ts"
-import { trustFor } from "./authorities.ts"
+import { nodeTls, trustFor } from "./authorities.ts"
 import { tunnelThrough } from "./tunnel.ts"
 
 /** A checked URL, split into the parts that sockets need. */
@@ -66,9 +65,9 @@ export function dial(target: Target, proxy: string | null = null): Socket {
   const families = { autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_TIMEOUT_MS }
   if (!target.secure) return connectTcp({ host, port, ...families, noDelay: true })
   const tls = { ...trustFor(host), ALPNProtocols: ["http/1.1"] }
-  if (proxy === null) return connectTls({ host, port, ...families, ...tls })
+  if (proxy === null) return nodeTls().connect({ host, port, ...families, ...tls })
   const tunnel = tunnelThrough(proxyUrl(proxy), `${isIP(host) === 6 ? `[${host}]` : host}:${port}`)
-  const socket = connectTls({ host, socket: tunnel, ...tls })
+  const socket = nodeTls().connect({ host, socket: tunnel, ...tls })
   tunnel.on("error", (error) => socket.destroy(error)).once("open", () => socket.emit("connect"))
   return socket
 }

@@ -4,8 +4,7 @@
  * a process alive.
  */
 
-import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
-import { Agent as TlsAgent, request as tlsRequest } from "node:https"
+import type { IncomingMessage } from "node:http"
 
 import { isLoopback } from "#oauth/loopback"
 import { REFRESH_LIMIT_WINDOW_MS } from "#internal/core/refresh/state/refresh-limit"
@@ -52,23 +51,22 @@ export function createGatewaySender({
   url,
 }: GatewayAddress): Pick<GatewayClientOptions<ClientState, AnswerHead>, "read" | "send"> {
   const isTls = url.startsWith("https:")
-  const kept = { keepAlive: true, timeout: IDLE_MS }
+  // An `import` of `node:http` would load all of `fetch`, for its export `WebSocket`.
+  const { Agent, request } = process.getBuiltinModule(isTls ? "node:https" : "node:http")
   // Certificates are checked, whatever the environment says. Otherwise a forged gateway could get
   // the secret.
-  const agent = isTls ? new TlsAgent({ ...kept, rejectUnauthorized: true }) : new Agent(kept)
+  const options = { keepAlive: true, timeout: IDLE_MS, rejectUnauthorized: true }
+  const agent = new Agent(options)
   const socketPath = url.startsWith("unix:") ? url.slice("unix:".length) : undefined
   return {
     async send({ body, headers, method, path }, signal) {
-      const sent = (isTls ? tlsRequest : plainRequest)(
-        new URL(path, socketPath === undefined ? url : "http://localhost"),
-        {
-          agent,
-          method,
-          signal,
-          headers: { ...headers, authorization: `Bearer ${secret}` },
-          ...(socketPath === undefined ? {} : { socketPath }),
-        },
-      )
+      const sent = request(new URL(path, socketPath === undefined ? url : "http://localhost"), {
+        agent,
+        method,
+        signal,
+        headers: { ...headers, authorization: `Bearer ${secret}` },
+        ...(socketPath === undefined ? {} : { socketPath }),
+      })
       sent.once("socket", (socket) => socket.unref().setKeepAlive(true, SOCKET_KEEP_ALIVE_MS))
       sent.end(body)
       const answer = await waitForResponse(sent)
