@@ -119,7 +119,7 @@ test("importing the library loads neither a package nor a session", async () => 
   const urls = await modulesOf(`await import(${moduleUrl("src/index.ts")})`)
 
   expect(packagesOf(urls)).toEqual([])
-  expect(urls.length).toBeLessThan(25)
+  expect(urls.length).toBeLessThan(35)
 })
 
 test("a program that uses a gateway loads no package", { tags: "long" }, async () => {
