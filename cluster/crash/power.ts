@@ -23,7 +23,7 @@ import { type Call, runTraced } from "./strace.ts"
 const SECTOR = 512
 /** How many possible disks are tried for each moment. */
 const DISKS = 3
-/** Longer than a committer lives, in ms. */
+/** Longer than a committer needs with a quorum, in ms. */
 const UNUSED_WAIT_MS = 90_000
 
 interface Change {

@@ -47,6 +47,6 @@ export async function untilUnused(profile: string): Promise<void> {
     ...journals.flatMap((path) => findProcessesWithFileOpen(path)),
     ...processesRunning(profile).map(({ pid }) => pid),
   ]
-  // A committer may stay for a minute.
+  // A committer that finds no quorum stays longer than this.
   await expect.poll(users, { timeout: 120_000, interval: 50 }).toEqual([])
 }

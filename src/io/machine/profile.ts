@@ -69,7 +69,7 @@ export interface ProfileDirectory {
    * open the file.
    */
   readonly courierLock: string
-  /** An empty file that exists while the member may hold the refresh lock (`Watchdog`). */
+  /** An empty file that exists while the device owes the cluster something (`LockWatch`). */
   readonly lockMarker: string
   /** The 32-byte key, unless a keychain keeps it. */
   readonly keyFile: string

@@ -63,7 +63,7 @@ export class ClusterLogin {
   /** Called after each step of the planner. Wakes Raft if the planner waits for a leader. */
   decided(): void {
     const { effectRunner, lockWatch, planner, sender } = this.loginRunner
-    lockWatch.update(false)
+    lockWatch.update(this.#options.replicatedLog.isCaughtUp)
     const wasUsing = this.#usesUncommittedPair
     this.#usesUncommittedPair = planner.uncommittedPair !== null
     // If the log has another pair instead, this member's may have replaced that one at the server.

@@ -54,6 +54,12 @@ export class LockWatch {
     this.#unknown = this.#inherited = options.watchdog?.isArmed === true ? 1 : 0
   }
 
+  /** True in a committer with work left. Until it has a quorum, its state may not show that. */
+  get isCommitting(): boolean {
+    const { watchdog } = this.#options
+    return watchdog?.limits !== undefined && watchdog.isArmed
+  }
+
   /** False in a committer that may send no refresh token any more. */
   get maySend(): boolean {
     const { clock, watchdog } = this.#options
@@ -94,24 +100,26 @@ export class LockWatch {
   /**
    * Called after each step of the planner, and after each batch of the log's inputs.
    *
-   * @param mayPropose true after a batch, if the member has caught up with a leader.
+   * @param isCaughtUp true if the member has caught up with a leader.
    */
-  update(mayPropose: boolean): void {
+  update(isCaughtUp: boolean): void {
     const { planner, watchdog } = this.#options
     if (watchdog === undefined) return
     this.stop()
     // A process that only looks at the login, such as `quorate status`, leaves no committer behind,
     // which would resend under that process's policy.
     const isResponsible = planner.isInUse || watchdog.limits !== undefined
-    const owes = this.#owesOutcome() || this.#owesResend(watchdog, isResponsible)
-    if (!owes && this.#decided === this.#unknown) {
+    const owesOutcome = this.#owesOutcome()
+    const owes = owesOutcome || this.#owesResend(watchdog, isResponsible)
+    const isDecided = this.#decided === this.#unknown
+    if (!owes && isDecided) {
       if (watchdog.isArmed) watchdog.disarm()
       return
     }
     if (isResponsible) watchdog.arm()
     // A refresh that is about to start decides the proposals without a further entry.
-    const isQuiet = !owes && !(planner.needsRefresh && this.#canTakeLock())
-    if (mayPropose && isQuiet && !this.#awaitsBarrier) void this.#commitBarrier()
+    const isQuiet = !owesOutcome && !(planner.needsRefresh && this.#canTakeLock())
+    if (isCaughtUp && isQuiet && !isDecided && !this.#awaitsBarrier) void this.#commitBarrier()
   }
 
   stop(): void {

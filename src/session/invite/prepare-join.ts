@@ -10,6 +10,7 @@ import { refusedError } from "../../core/base/errors.ts"
 import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Capability } from "../../core/refresh/types.ts"
+import { endCommitter, hasCommitter } from "../../io/machine/committer-files.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../io/machine/profile.ts"
 import type { Newcomer } from "../../core/ports/commands.ts"
 import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
@@ -97,6 +98,8 @@ export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array)
   const settings = parseSessionOptions({ ...rest, cluster: { listen } })
   const directory = openProfileDirectory(settings.profile)
   refuseIfInUse(directory)
+  // The committer of a login that has ended could hold the lock for minutes.
+  if (hasCommitter(directory.path)) await endCommitter(directory, settings.signal)
   const lock = hostLock(directory)
   try {
     // Another process may have logged in before this one got the lock.
