@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
 import { expect, test } from "vitest"
@@ -94,5 +94,48 @@ test.runIf(process.platform === "linux")(
       value: { installed: false, running: true },
     })
     await one.run("down")
+  },
+)
+
+/** Makes the profile name another place for its key. */
+function moveKey(one: Lab, to: string): void {
+  rmSync(join(one.profile, "key"))
+  one.file("p/keychain", `${"0".repeat(32)}\n${to}\n`)
+}
+
+test.runIf(process.platform === "linux")(
+  "`service install` doesn't promise a start before the keychain is unlocked",
+  async () => {
+    const one = await machine(0)
+    await open({ profile: one.profile })
+    moveKey(one, "keychain")
+
+    expect(await one.run("service", "install")).toMatchObject({
+      stdout: expect.stringContaining("whenever you log in"),
+      stderr: expect.stringContaining("keychain"),
+    })
+  },
+)
+
+test.runIf(process.platform === "linux")(
+  "after a declined keychain dialog, the service restarts only when a program has opened the login",
+  async () => {
+    const one = await machine(0)
+    const member = await open({ profile: one.profile })
+    await one.run("service", "install")
+    await member.close()
+    const key = readFileSync(join(one.profile, "key"), "hex")
+    moveKey(one, `helper:${one.file("helper", "#!/bin/sh\necho dismissed; exit 1\n", 0o700)}`)
+    one.environment = { ...one.environment, DISPLAY: ":99" }
+    const service = one.start("run")
+    let said = ""
+    service.process.stderr?.on("data", (text) => (said += String(text)))
+    await expect.poll(() => said).toContain("Trying again in an hour")
+    expect(service.process.exitCode).toBeNull()
+
+    one.file("helper", `#!/bin/sh\necho '{"Secret":"${key}"}'\n`)
+    await open({ profile: one.profile, key: undefined })
+
+    expect(await service.ended).toMatchObject({ code: 5 })
   },
 )

@@ -7,9 +7,14 @@ import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, isAbsolute } from "node:path"
 
+import { keyLocation } from "#admin/key"
 import { tryOrNull, errorCodeOrNull } from "#base/errors"
 import { ownCommand } from "#internal/io/machine/child-program"
-import { defaultProfileDirectory, canonicalWindowsPath } from "#internal/io/machine/profile"
+import {
+  defaultProfileDirectory,
+  canonicalWindowsPath,
+  profileDirectory,
+} from "#internal/io/machine/profile"
 import { LOW_MEMORY_V8_FLAGS } from "../low-memory.ts"
 import {
   type ServiceManagerCommand,
@@ -37,8 +42,10 @@ export type ServiceInstallResult =
   | {
       readonly type: "installed"
       readonly service: Service
-      /** The service starts with the machine, before its user logs in. */
+      /** The service works from the start of the machine, before its user logs in. */
       readonly always: boolean
+      /** Its key is in the keychain, which is usually locked until the user logs in. */
+      readonly needsKeychain: boolean
     }
   | { readonly type: "refused"; readonly why: string }
 
@@ -139,7 +146,10 @@ export function installService(profile: string): ServiceInstallResult {
     return { type: "refused", why }
   }
   removeUnusedCopies(command, copies)
-  return { type: "installed", service, always: always !== undefined && run(always) === null }
+  // With a keychain too, because the service then goes on after the user has logged off.
+  const isLingering = always !== undefined && run(always) === null
+  const needsKeychain = keyLocation(profileDirectory(profile)) === "keychain"
+  return { type: "installed", service, always: isLingering && !needsKeychain, needsKeychain }
 }
 
 /** @returns false if there was no service. */

@@ -13,6 +13,7 @@ import { finishRefreshBeforeShutdown } from "#admin/shutdown"
 import type { ClusterOptions, ClusterStatus, Session, SessionEvent } from "#api/types"
 import { systemClock } from "#internal/io/machine/clock"
 import { setServiceVariables } from "../../service/files.ts"
+import { waitForKeychain } from "../../service/locked-keychain.ts"
 import { stopService } from "../../service/system.ts"
 import { type ProcessKind, stopSignal } from "../../service/stop-file.ts"
 import { waitForAbort, type Context } from "../../context.ts"
@@ -65,6 +66,7 @@ export async function run(
   } catch (error) {
     // Windows doesn't see the exit code, and would start the task again every minute.
     if (options.task === true && failsAgainAfterRestart(error)) stopService(context.profile)
+    if (isQuorateError(error) && error.code === "KEYCHAIN_LOCKED") await waitForKeychain(context)
     throw error
   }
 }

@@ -31,13 +31,14 @@ export async function install(context: Context): Promise<void> {
       "`quorate up` can keep it running in the background until the machine restarts",
     )
   }
-  const { always, service } = installed
+  const { always, needsKeychain, service } = installed
   const when = always ? "with the machine" : "whenever you log in to this machine"
   output.answer(
     { installed: true, name: service.name, path: service.path, always },
     `quorate runs now, and starts ${when}. The service is ${service.path}.`,
   )
-  if (!always && service.always !== undefined) {
+  if (needsKeychain) output.note("its key is in your keychain, so it works once that is unlocked")
+  else if (!always && service.always !== undefined) {
     output.note(
       `to start it with the machine, also before you log in to it: ${service.always.join(" ")}`,
     )
