@@ -11,7 +11,7 @@ import { nodeVersionProblem } from "#internal/io/machine/node-version"
 // Other users can read the arguments of a process. A ticket or token among them gives access to the
 // login, so such arguments are overwritten before anything else is loaded. Other arguments stay,
 // since administrators use them to tell services apart.
-if (process.argv.some((word) => /^(?:(?:join|up)$|--rejected)/.test(word)))
+if (process.argv.some((word) => /^(?:(?:join|up|witness)$|--rejected)/.test(word)))
   process.title = "quorate"
 
 /** How long the process may go on after its command has ended, in ms. */

@@ -51,7 +51,7 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .action(lazyCommandAction(context, () => import("./join.ts"), "join"))
   program
     .command("witness")
-    .argument("<url>", "a private git repository, or s3://BUCKET/KEY")
+    .argument("<url>", "a private git repository, or s3://BUCKET/KEY; - reads it from stdin")
     .description("Let a git repository or a bucket vote, so that each device works alone.")
     .option(
       "--vote",

@@ -9,6 +9,7 @@ import { describeStage } from "#api/describe"
 import type { ClusterStatus, Session } from "#api/types"
 import { otherDevices } from "#plugin/devices"
 import type { Context } from "../../context.ts"
+import { readLine } from "../../input.ts"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
 import { nextSteps, precautionLines, precautionsOf } from "../../terminal/next-steps.ts"
 import { waitForClusterState, withSession } from "../../with-session.ts"
@@ -28,9 +29,10 @@ interface WitnessResult {
 
 export async function witness(
   context: Context,
-  url: string,
+  given: string,
   { vote }: { readonly vote?: boolean } = {},
 ): Promise<void> {
+  const url = given === "-" ? await readLine("witness -", context.signal) : given
   const { text, ...result } = await setUpWitness(context, url, vote)
   context.output.answer({ witness: true, ...result }, context.output.prose(text))
 }
