@@ -181,6 +181,11 @@ function isCopyOf(noted: string, file: string): boolean {
   }
 }
 
+/** Cuts a creation fingerprint to the precision that Deno reports, so that runtimes agree. */
+function inMilliseconds(birth: string): string {
+  return birth.slice(0, -6)
+}
+
 /** Compares where the store is now with where it was when this member last wrote to it. */
 function placeOf(storage: Storage, file: string, self: MemberId) {
   const places = fileLocationFingerprints(file)
@@ -193,7 +198,7 @@ function placeOf(storage: Storage, file: string, self: MemberId) {
     // A new file often gets the inode number of one that was just deleted, so its birth counts.
     isOtherFile:
       birth !== null && before.includes("born-")
-        ? !before.includes(birth)
+        ? !before.includes(inMilliseconds(birth))
         : isElsewhere && !wasWrittenInPlace(file),
     save(): void {
       if (before !== here) storage.writeBlob("place", Buffer.from(here, "utf8"))
