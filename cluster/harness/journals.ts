@@ -8,7 +8,7 @@ import { existsSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 
 import type { AttemptKey } from "../../src/core/refresh/types.ts"
-import { responseEncryptionContext } from "../../src/member/refresh-worker/send-request.ts"
+import { decryptResponse } from "../../src/member/refresh-worker/send-request.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
 import { decodeExchange } from "../../src/io/wire/exchange.ts"
 
@@ -46,10 +46,7 @@ export function attempts(journalPath: string): readonly Attempt[] {
 /** True if the complete response was recorded, and not only how the request failed. */
 export function isAnswered({ sealed, ...key }: Attempt, identity: Identity): boolean {
   if (sealed === null) return false
-  return (
-    decodeExchange(identity.open(sealed, responseEncryptionContext(key))).response?.complete ===
-    true
-  )
+  return decodeExchange(decryptResponse(identity, key, sealed)).response?.complete === true
 }
 
 export interface Sent {

@@ -91,7 +91,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
     run: (command, argument) =>
       networkStart.after(() => {
         if (ENDS_BACKOFF.has(command)) endBackoff(member, options)
-        storageWitness?.wanted()
+        if (command !== "introduce") storageWitness?.wanted()
         return commands[command](argument)
       }),
     hurry: () => withNetwork(() => loginRunner.decide({ type: "hurry" })),

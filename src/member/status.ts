@@ -203,7 +203,13 @@ export class StatusReport {
     // Callers then keep their token, and the status has to name the same one.
     const isCatchingUp = token !== null && !replicatedLog.parts.backlog.isEmpty
     return {
-      ...loginStatus(view, since, token, login.loginRunner.commands.provider(), this.#nextMs(view)),
+      ...loginStatus(
+        view,
+        since,
+        token,
+        stateMachine.loginProvider.settings(state),
+        this.#nextMs(view),
+      ),
       ...login.finalResults.committedVersion,
       ...(isCatchingUp && { epoch: token.epoch, generation: token.generation }),
       quorum: this.#hasQuorum() && !run.hasStopped && !oldDisk.isWaiting,
@@ -268,7 +274,7 @@ export class StatusReport {
     // Until the log has the user's logout, an election can bring no login that this device serves.
     const isLoggingOut = !login.localLogout.isOrdered
     const isCurrent = hasAppliedTerm || (isLoggingOut && !replicatedLog.isStarting)
-    const policy = stateMachine.state.provider?.settings.replayPolicy
+    const policy = stateMachine.planned().provider?.settings.replayPolicy
     const view = this.#view()
     return {
       ...loginStage(view, this.#isThere, lastResort),

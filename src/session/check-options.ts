@@ -13,7 +13,7 @@ import type { WriteLog } from "../core/ports/log.ts"
 import { type Origins, parseOrigins } from "../io/http/origins.ts"
 import { warnOnce } from "../io/http/warn-once.ts"
 import type { SessionOptions } from "../io/wire/options/session.ts"
-import { settingsOf } from "../io/wire/options/settings.ts"
+import { providerOf } from "../io/wire/options/settings.ts"
 import type { ProfileRecord } from "./profile/settings.ts"
 import type { GetTokenOptions, LoginOptions } from "./types.ts"
 
@@ -59,11 +59,7 @@ export function parseProviderOptions(options: SessionOptions): ProfileRecord["pr
   if (given === undefined) return null
   const policy = parseReplayPolicy(given.replayPolicy ?? "strict")
   if (!policy.ok) throw wrongOptions(`provider.replayPolicy: ${policy.problem}`)
-  return {
-    settings: settingsOf(given, policy.value),
-    clientSecret: given.clientSecret ?? null,
-    isPolicyOpen: given.replayPolicy === undefined,
-  }
+  return providerOf(given, policy.value)
 }
 
 export function wrongOptions(what: string): QuorateError {

@@ -3,11 +3,12 @@
  * and the events. The coordinator decides which member refreshes, and when.
  */
 
-import { isQuorateError, sessionClosed, usageError } from "../core/base/errors.ts"
+import { isQuorateError, sessionClosed, usageError, appOutdatedError } from "../core/base/errors.ts"
 import { reportHandover } from "../io/files/handover.ts"
 import { witnessRequest } from "../io/witness-storage/bucket-environment.ts"
 import { awaitLazyImport } from "../core/base/late.ts"
-import type { ReplayPolicy, TokenResponse } from "../core/oauth/types.ts"
+import type { TokenResponse } from "../core/oauth/types.ts"
+import type { ClientRelation } from "../core/oauth/provider.ts"
 import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import { advise, advisesStandbyLogin, afterWaiting } from "../core/status/advice.ts"
 import { needsLoginFirst } from "../core/status/fail-fast.ts"
@@ -34,23 +35,18 @@ import { obtainIdToken } from "./tokens/id-token.ts"
 import type * as InteractiveLogin from "./login/log-in.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
 import { hasStoredLogin } from "./login/stored-login.ts"
+import { type ProviderDependencies, SessionProvider } from "./login/session-provider.ts"
 import { parseGivenTokens } from "./login/given-tokens.ts"
-import {
-  changedSettings,
-  currentProvider,
-  firstLoginProviderSettings,
-  isSameClient,
-  completeProviderOptions,
-} from "./login/provider.ts"
-import type { KnownProvider } from "./profile/inspect.ts"
+import { confirmState } from "./login/confirm-state.ts"
 import { removeAbsent } from "./devices/remove-absent.ts"
 import { membersWithUnknownInviter, removeInvited } from "./devices/remove-invited.ts"
 import { setupResult } from "./devices/setup-result.ts"
 import { SharedCalls } from "./shared-calls.ts"
 import type { StandbySwitch } from "./standby/coordinator.ts"
-import { loginRequired } from "./tokens/token-errors.ts"
+import { loginRequired, loginNotCommitted } from "./tokens/token-errors.ts"
 import { TokenSession, type TokenSessionParts } from "./tokens/tokens.ts"
 import { publicToken } from "./tokens/token-types.ts"
+import { applicationView } from "./tokens/application-view.ts"
 import type {
   EnsureLoginOptions,
   GetTokenOptions,
@@ -72,18 +68,8 @@ import type {
 import { waitUntilCaughtUp } from "./status/wait-for-status.ts"
 import { waitForFirstVotes, waitForWitness } from "./devices/witness-setup.ts"
 
-export interface SessionDependencies extends TokenSessionParts {
+export interface SessionDependencies extends TokenSessionParts, ProviderDependencies {
   readonly coordinator: Coordinator
-  /**
-   * The provider in this profile's settings. Null if the profile joined a cluster and knows the
-   * provider only from its log.
-   */
-  readonly provider: KnownProvider | null
-  /**
-   * The client's secret in a fleet, whose processes may all know it. If absent, the user gives the
-   * secret to each device.
-   */
-  readonly sharedSecret?: () => string | null
   /** The application's keys for the bucket of a storage witness. */
   readonly witnessKeys?: BucketKeys | undefined
   /**
@@ -106,14 +92,21 @@ export interface SessionDependencies extends TokenSessionParts {
 
 export class ClusterSession extends TokenSession implements Session, SessionHandover {
   readonly #parts: SessionDependencies
+  readonly #provider: SessionProvider
+  /** Unlike the coordinator of `#parts`, it also has the tokens of another version's client. */
+  readonly #unfiltered: Coordinator
   readonly #inbox = new RedirectInbox()
   readonly #answers = new AnswerQueue()
   readonly #calls = new SharedCalls()
   readonly #closing = new AbortController()
   #lastRevoked: readonly number[] = []
 
-  constructor(parts: SessionDependencies) {
+  constructor(given: SessionDependencies) {
+    const provider = new SessionProvider(given)
+    const parts = { ...given, coordinator: applicationView(given.coordinator, provider) }
     super(parts)
+    this.#provider = provider
+    this.#unfiltered = given.coordinator
     this.#parts = parts
   }
 
@@ -135,9 +128,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     issuedAtMs: number = Date.now(),
   ): Promise<Token> {
     this.alive(given)
-    const { coordinator, provider } = this.#parts
-    const settings = provider?.settings ?? coordinator.provider()
-    const login = parseGivenTokens(given, issuedAtMs, settings)
+    const login = parseGivenTokens(given, issuedAtMs, this.#provider.settings())
     const options = given as LoginOptions
     if (login === null) checkLoginOptions(options)
     if (options.standby) return keepAliveDuring(this.#logInStandby(options, login))
@@ -149,7 +140,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       return token
     }
     const newToken = await keepAliveDuring(
-      login === null ? this.#logIn(options) : this.#store(login),
+      login === null ? this.#logIn(options) : this.#provider.store(login),
     )
     reportHandover(refreshToken, true)
     return publicToken(newToken, "refresh", this.#parts.clock)
@@ -159,6 +150,8 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.alive(options)
     checkLoginOptions(options)
     options.signal?.throwIfAborted()
+    if (options.scope !== undefined && this.#parts.invite !== undefined)
+      this.#provider.wantScope(options.scope)
     const wantsStandby = options.standby === true
     const hasLogin = await this.#hasLogin(options)
     // Without a quorum, a device that is logged out can only log in for itself.
@@ -173,7 +166,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   /** `takeFromFile` has to know whether its tokens are the login that is kept here. */
   #reportKeptLogin(options: EnsureLoginOptions): void {
     const { coordinator } = this.#parts
-    const given = parseGivenTokens(options, Date.now(), coordinator.provider())?.tokens
+    const given = parseGivenTokens(
+      options,
+      Date.now(),
+      this.#provider.hasMoved ? null : coordinator.provider(),
+    )?.tokens
     reportHandover(given?.refreshToken, given?.accessToken === coordinator.token()?.accessToken)
   }
 
@@ -190,26 +187,26 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       signal.throwIfAborted(),
     )
     this.#refuseRemoved()
+    if (this.#relation() === "replaced") return this.#findsMovedLogin(signal)
     // Given tokens may be older ones of the stored login, whose reuse would revoke it.
     return isStored && (options.tokens !== undefined || !this.isNewLoginAdvised())
   }
 
-  takeRedirect(url: string): boolean {
-    return this.#inbox.take(url)
+  /** One login serves all updated devices, and another one may have made it. */
+  async #findsMovedLogin(signal: AbortSignal): Promise<boolean> {
+    const { coordinator } = this.#parts
+    const isCurrent = await keepAliveDuring(confirmState(coordinator, signal))
+    signal.throwIfAborted()
+    if (!isCurrent) throw loginNotCommitted(coordinator.status())
+    return coordinator.token() !== null
   }
 
-  /**
-   * If the cluster has settings for this client already, they stay, because its client secret may
-   * be newer than the one in this profile.
-   */
-  async #store(login: LoginTokens, policy?: ReplayPolicy): Promise<CurrentToken> {
-    const { coordinator, provider } = this.#parts
-    const agreed = coordinator.provider()
-    if (provider !== null && (agreed === null || !isSameClient(agreed, provider.settings))) {
-      const settings = firstLoginProviderSettings(provider, this.status().members, policy)
-      await coordinator.run("configure", { settings, clientSecret: provider.clientSecret })
-    }
-    return coordinator.run("login", { login })
+  #relation(): ClientRelation {
+    return this.#provider.relationOf(this.#unfiltered.token())
+  }
+
+  takeRedirect(url: string): boolean {
+    return this.#inbox.take(url)
   }
 
   /**
@@ -234,26 +231,28 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   async #logInStandby(options: LoginOptions, given: LoginTokens | null): Promise<Token> {
     const { coordinator, fallback } = this.#parts
-    if (given !== null) {
-      // They may be tokens of the shared grant, whose reuse would revoke it.
-      const message = "a standby login needs a new authorization, so it takes no tokens"
-      throw usageError("USAGE", message, "call `login({ standby: true })`")
-    }
     if (fallback === undefined)
       throw usageError("USAGE", "only a device with a profile can have a standby login")
     this.#refuseRemoved()
+    if (this.#relation() === "unknown") throw appOutdatedError()
+    if (this.#relation() === "replaced")
+      throw loginRequired({ ...this.status(), cause: "provider_replaced" })
     const { standby } = this.status()
-    if (options.ifNeeded === true && (standby === "ready" || standby === "active"))
+    if (options.ifNeeded === true && (standby === "ready" || standby === "active")) {
+      reportHandover(given?.tokens.refreshToken, false)
       return this.getToken({ signal: options.signal })
-    const logInStandby =
-      this.#parts.interactiveLogin?.logInStandby ??
-      (await awaitLazyImport(import("./login/log-in.ts"))).logInStandby
-    const dependencies = { coordinator, fallback, inbox: this.#inbox, queue: this.#answers }
-    return publicToken(
-      await logInStandby(this.#untilClosed(options), dependencies),
-      "refresh",
-      this.#parts.clock,
-    )
+    }
+    const load = (): Promise<typeof InteractiveLogin> =>
+      awaitLazyImport(import("./login/log-in.ts"))
+    const logInStandby = this.#parts.interactiveLogin?.logInStandby ?? (await load()).logInStandby
+    const client = this.#parts.application?.settings ?? null
+    const dependencies = { client, coordinator, fallback, inbox: this.#inbox, queue: this.#answers }
+    const untilClosed = this.#untilClosed(options)
+    const token = await (given === null
+      ? logInStandby(untilClosed, dependencies)
+      : (await load()).importStandby(given, untilClosed.signal, dependencies))
+    if (given !== null) reportHandover(given.tokens.refreshToken, true)
+    return publicToken(token, "refresh", this.#parts.clock)
   }
 
   #untilClosed(options: LoginOptions): LoginOptions & { readonly signal: AbortSignal } {
@@ -264,7 +263,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   /** Asks the user to log in. */
   async #logIn(options: LoginOptions, keepAccessToken?: KeepAccessToken): Promise<CurrentToken> {
-    const { coordinator, interactiveLogin, invite, provider, sharedSecret } = this.#parts
+    const { coordinator, interactiveLogin, invite } = this.#parts
     if (invite === undefined) {
       throw usageError(
         "USAGE",
@@ -273,35 +272,29 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       )
     }
     const { logIn } = interactiveLogin ?? (await awaitLazyImport(import("./login/log-in.ts")))
-    return logIn(this.#untilClosed(options), {
+    return logIn(this.#untilClosed({ ...options, scope: options.scope ?? this.#provider.scope }), {
       coordinator,
-      provider: () => currentProvider(provider, coordinator.provider(), sharedSecret),
+      provider: () => this.#provider.forLogin(),
+      agreed: () => coordinator.provider(),
       inbox: this.#inbox,
       queue: this.#answers,
       keepAccessToken,
       refuse: () => this.#refuseRemoved(),
-      store: (login, policy) => this.#store(login, policy),
+      prepare: () => this.#provider.prepareLogin(),
+      store: (login, policy, provider) => this.#provider.store(login, policy, provider),
     })
   }
 
   async setProvider(change: ProviderChange): Promise<void> {
     this.alive(change)
     this.#refuseRemoved()
-    const { parseSessionOptions } = await awaitLazyImport(import("../io/wire/options/session.ts"))
-    const { coordinator } = this.#parts
-    const knownSettings = coordinator.provider() ?? this.#parts.provider?.settings ?? null
-    const options = completeProviderOptions(change, knownSettings)
-    const { provider } = parseSessionOptions({ profile: ".", provider: options })
-    if (provider === null) return
-    const { clientSecret } = provider
-    const settings = changedSettings(change, provider, knownSettings)
-    await keepAliveDuring(coordinator.run("configure", { settings, clientSecret }))
+    await keepAliveDuring(this.#provider.change(change))
   }
 
   logout(): Promise<void>
   logout(options: LogoutOptions): Promise<Pick<Removal, "revoked">>
   async logout({ revoke }: Partial<LogoutOptions> = {}): Promise<Pick<Removal, "revoked"> | void> {
-    const asks = revoke === "own" ? this.#parts.coordinator.token()?.isOwn : revoke
+    const asks = revoke === "own" ? this.#unfiltered.token()?.isOwn : revoke
     if (asks) return { revoked: await this.#revoke() }
     await this.#run("logout", {})
     return { revoked: null }
@@ -309,7 +302,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   /** A second click finds no token. But a login that came in between needs its own revocation. */
   #revoke(): Promise<boolean> {
-    const token = this.#parts.coordinator.token()
+    const token = this.#unfiltered.token()
     if (token !== null) this.#lastRevoked = [token.epoch, token.generation]
     return this.#calls.share(["revoke", this.#lastRevoked], () => this.#run("revoke", {}))
   }
@@ -432,7 +425,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
         .members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
     if (find() === undefined) await keepAliveDuring(this.catchUp())
     const known = find()
-    const settings = coordinator.provider()
+    const settings = this.#provider.hasMoved ? this.#provider.settings() : coordinator.provider()
     const isPublic = settings === null || settings.clientAuthentication === "none"
     const knowsClientSecret = known?.capability === "full" && !isPublic
     // Revoking comes first, because it needs no quorum and every minute counts.
@@ -496,14 +489,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   async importLogin(tokens: ServerTokens, epoch: Epoch): Promise<void> {
     this.alive()
-    const { coordinator, provider } = this.#parts
-    const login = parseGivenTokens(
-      { tokens },
-      Date.now(),
-      provider?.settings ?? coordinator.provider(),
-    )
+    const login = parseGivenTokens({ tokens }, Date.now(), this.#provider.settings())
     if (login === null) throw usageError("USAGE", "there are no tokens to import")
-    await keepAliveDuring(this.#store({ ...login, after: epoch }))
+    await keepAliveDuring(this.#provider.store({ ...login, after: epoch }))
   }
 
   async dropRefusedLogin(): Promise<void> {

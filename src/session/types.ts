@@ -182,7 +182,8 @@ export interface Session {
    * device, beside a witness, or at a server that allows one grant.
    *
    * @throws the errors of {@link login}; QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if this device
-   *   has never received the login and can't reach its cluster; `LOGIN_REQUIRED` through a gateway.
+   *   has never received the login and can't reach its cluster; `LOGIN_REQUIRED` through a gateway;
+   *   `UPDATE_NEEDED` if a later version of the application has moved the login.
    */
   ensureLogin(options?: EnsureLoginOptions): Promise<void>
   /**
@@ -215,8 +216,9 @@ export interface Session {
   /**
    * Changes the client's settings for the whole cluster, without a new login. You can change the
    * client secret (for example after a device was stolen), the replay policy, and the scope of the
-   * next login. Omitted settings are unchanged. The authorization server and the client ID can't be
-   * changed.
+   * next login. Omitted settings are unchanged. The authorization server and the client ID change only
+   * with `provider.replaces`. After that, each device has its own settings, and this call changes
+   * only this one's.
    *
    * @throws QuorateError `INVALID_OPTIONS`, `PROVIDER_MISMATCH` (usage); `DECLINED` (refused) as
    *   with `invite`; `NO_QUORUM`.

@@ -7,6 +7,7 @@ import { serve } from "../../packages/adapters/test/api.ts"
 
 export interface ReceivedRequest {
   readonly path: string
+  readonly body: string
   readonly form: URLSearchParams
   readonly headers: Readonly<Record<string, unknown>>
 }
@@ -51,7 +52,7 @@ export async function mockedServer(
   const url = await serve(async (request, response, body) => {
     const { headers, url: path = "" } = request
     const isMetadata = path.includes("/.well-known/")
-    const one = { path, headers, form: new URLSearchParams(body) }
+    const one = { path, headers, body, form: new URLSearchParams(body) }
     if (!isMetadata) asked.push(one)
     const [status, said, more = {}]: Answer = isMetadata
       ? [200, document(), metadataHeaders()]

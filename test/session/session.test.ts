@@ -43,7 +43,7 @@ describe("a profile", () => {
     expect(await codeOf(other)).toBe("PROVIDER_MISMATCH")
   })
 
-  test("a profile opens again with the same client authentication, and not with another", async () => {
+  test("a profile opens again with the same client authentication, or with another", async () => {
     const profile = directory()
     const client = { clientId: "c", clientSecret: "s" }
     const clientAuthentication = "client_secret_post"
@@ -52,7 +52,7 @@ describe("a profile", () => {
 
     await expect(open({ profile, provider })).resolves.toBeDefined()
     const other = open({ profile, provider: { ...provider, clientAuthentication: undefined } })
-    await expect(other).rejects.toThrow(/clientAuthentication/)
+    await expect(other).resolves.toBeDefined()
   })
 
   test("opening a new profile without provider settings fails with NOT_INITIALIZED", async () => {

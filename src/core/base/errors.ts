@@ -29,7 +29,7 @@ export type ErrorKind =
 export type ErrorCode =
   | "USAGE" // The command or call is invalid.
   | "INVALID_OPTIONS" // One or more options are invalid. The message lists them.
-  | "PROVIDER_MISMATCH" // The profile or cluster belongs to a different authorization server or client. Use the same settings, or another profile.
+  | "PROVIDER_MISMATCH" // The profile or cluster belongs to a different authorization server or client. Name that one in `provider.replaces`, or use another profile.
   | "ALREADY_INITIALIZED" // The profile was created with different settings, or already belongs to a cluster.
   | "NOT_INITIALIZED" // There is no profile yet. Pass `provider`, or join with a ticket (`quorate init`, `quorate join`).
   | "LOGIN_REQUIRED" // The user has to log in. The hint says why.
@@ -276,5 +276,15 @@ export function oldPackageError(name: string, needed: string): QuorateError {
   const message = `the installed ${name} is too old: version ${needed} or newer is needed here`
   return new QuorateError("INVALID_OPTIONS", "usage", message, {
     hint: `run: npm install ${name}@latest`,
+  })
+}
+
+/** The login belongs to a server or a client that this application doesn't know. */
+export function appOutdatedError(): QuorateError {
+  const message =
+    "the login belongs to an authorization server or client that this application doesn't know"
+  return new QuorateError("UPDATE_NEEDED", "retryable", message, {
+    hint: "update the application. If this device has none, give it the new settings with `setProvider()`. To return to the earlier ones, call `logout()` and then `login()`",
+    statusCause: "app_outdated",
   })
 }

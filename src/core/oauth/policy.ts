@@ -58,6 +58,18 @@ export function replayPolicyProblem(policy: ReplayPolicy): string | null {
     : `the grace window must be a whole number of seconds, 1 to ${WINDOW_SECONDS_MAX}`
 }
 
+/** Returns a policy that allows no request which one of the two forbids. */
+export function stricterPolicy(agreed: ReplayPolicy, own: ReplayPolicy): ReplayPolicy {
+  if (agreed.type === "grace" && own.type === "grace") {
+    const windowSeconds = Math.min(agreed.windowSeconds, own.windowSeconds)
+    const answers = agreed.answers === own.answers ? own.answers : "new"
+    return { type: "grace", windowSeconds, answers }
+  }
+  if (agreed.type === own.type || own.type === "multi-use") return agreed
+  // `reject` and `idempotent` work only if all members follow them.
+  return agreed.type === "multi-use" && !toleratesReplay(own.type) ? own : { type: "strict" }
+}
+
 // Decides under which replay policies another member may take over the refresh lock
 // (docs/concepts/replay-policies.md).
 

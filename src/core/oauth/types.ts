@@ -49,6 +49,17 @@ export interface ProviderSettings {
   readonly replayPolicy: ReplayPolicy
 }
 
+/** The settings that say whose tokens a login has: the authorization server and the client. */
+export type ClientIdentity = Pick<ProviderSettings, "issuer" | "tokenEndpoint" | "clientId">
+
+/** How a server wants its requests. Stored and sent, so the field names must not change. */
+export interface RequestFormat {
+  /** Of the requests to the token endpoint. A form if absent. */
+  readonly encoding?: "form" | "json" | undefined
+  /** With names in lower case. */
+  readonly headers?: Pairs | undefined
+}
+
 /**
  * What every refresh of one login must send besides the refresh token. The refresh parameters are
  * encrypted together with that token, so a member that can't read them doesn't refresh.
@@ -73,6 +84,13 @@ export interface RefreshParameters {
    * refresh token alone. If it is absent, version 0.2.0 can read the refresh parameters.
    */
   readonly idempotencySecret?: string | undefined
+  /**
+   * The server and the client of a moved login. If it is absent, they are those in the log.
+   * Releases up to 0.9.0 reject this field and the next, and so send nothing.
+   */
+  readonly client?: ClientIdentity | undefined
+  /** Absent if the server takes the standard requests. */
+  readonly format?: RequestFormat | undefined
 }
 
 /** A private JSON Web Key (RFC 7517), with its algorithm. */
@@ -101,6 +119,11 @@ export interface PreparedRequest {
   readonly url: string
   readonly headers: Pairs
   readonly body: string
+  /**
+   * True if releases up to 0.9.0 must not find the response in the journal. They can't keep its
+   * tokens, and would revoke them at the server that the log names.
+   */
+  readonly hidesResponse?: boolean | undefined
 }
 
 /**

@@ -8,6 +8,7 @@
 import { randomBytes } from "node:crypto"
 import { QuorateError } from "../../core/base/errors.ts"
 import { findError } from "../../core/oauth/answers/dialects.ts"
+import { firstHeaderValue } from "../../core/oauth/answers/headers.ts"
 import type { Exchange, Outcome, PreparedRequest, SigningKey } from "../../core/oauth/types.ts"
 import { errorCodeFor } from "./metadata.ts"
 import { ProofSigner } from "./proofs.ts"
@@ -88,7 +89,8 @@ export class DpopRefresh {
 }
 
 async function askForNonce({ body, headers, url }: PreparedRequest): Promise<Response> {
-  const sent = { form: new URLSearchParams(body) }
+  const isJson = firstHeaderValue(headers, "content-type") === "application/json"
+  const sent = isJson ? { json: body } : { form: new URLSearchParams(body) }
   try {
     return await sendSmallRequest(
       url,

@@ -1,7 +1,9 @@
 /** Revokes a login that no device uses any more, at its authorization server (RFC 7009). */
 
 import { isRevoked } from "../../core/oauth/answers/revocation.ts"
-import type { RefreshParameters, ProviderSettings } from "../../core/oauth/types.ts"
+import type { RefreshParameters } from "../../core/oauth/types.ts"
+import type { KnownProvider } from "../../core/oauth/provider.ts"
+import { withFormat } from "../../core/oauth/request-format.ts"
 import { sendExchange } from "./exchange.ts"
 import { tokenEndpoint } from "./token-endpoint.ts"
 
@@ -12,12 +14,15 @@ const TIMEOUT_MS = 20_000
  *   itself.
  */
 export async function revoke(
-  provider: { readonly settings: ProviderSettings; readonly clientSecret: string | null },
+  provider: KnownProvider,
   refreshToken: string,
   refreshParameters?: RefreshParameters,
 ): Promise<boolean> {
   try {
-    const request = await tokenEndpoint(provider).revoke(refreshToken, refreshParameters)
+    const request = await tokenEndpoint(provider).revoke(
+      refreshToken,
+      withFormat(refreshParameters, provider.format),
+    )
     if (request === null) return false
     return isRevoked(await sendExchange(request, { claim: () => true, timeoutMs: TIMEOUT_MS }))
   } catch {

@@ -39,7 +39,9 @@ import type {
   RefreshParameters,
   PreparedRequest,
   ProviderSettings,
+  RequestFormat,
 } from "../../core/oauth/types.ts"
+import { formAsJson, formatHeaders } from "../../core/oauth/request-format.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { MetadataCache } from "./metadata-cache.ts"
 import { tryConnection } from "./try-connection.ts"
@@ -169,7 +171,7 @@ function secretOrThrow(secret: string | null): string {
 async function prepareRefresh(
   context: Context,
   refreshToken: string,
-  { clientKey, dpopKey, idempotencySecret, parameters }: RefreshParameters,
+  { clientKey, dpopKey, format, idempotencySecret, parameters }: RefreshParameters,
   target: TokenTarget | null,
 ): Promise<PreparedRequest> {
   const { clientSecret, settings } = context
@@ -197,7 +199,7 @@ async function prepareRefresh(
     if (isIdempotent)
       headers.set("idempotency-key", idempotencyKey(idempotencySecret, token, target))
     if (proof !== undefined) headers.set("dpop", proof)
-    return requestBuiltBy((transport) =>
+    return requestBuiltBy(format, (transport) =>
       refreshTokenGrantRequest(server, context.client, authentication, token, {
         ...transport,
         additionalParameters: toUrlSearchParams(parameters),
@@ -239,10 +241,10 @@ async function prepareRevocation(
       ? await context.metadata.get(issuer)
       : { server: { issuer, revocation_endpoint: own }, revocationEndpoint: own }
   if (url === null) return null
-  const { clientKey, dpopKey } = refreshParameters ?? {}
+  const { clientKey, dpopKey, format } = refreshParameters ?? {}
   const authentication = createClientAuth(settings, clientSecret, server, clientKey)
   const build = (token: string, proof?: string): Promise<PreparedRequest> =>
-    requestBuiltBy((transport) =>
+    requestBuiltBy({ headers: format?.headers }, (transport) =>
       revocationRequest(server, context.client, authentication, token, {
         ...transport,
         additionalParameters: { token_type_hint: "refresh_token" },
@@ -278,6 +280,7 @@ type Transport = HttpRequestOptions<"POST", URLSearchParams>
 
 /** Lets oauth4webapi build a request and takes it before it is sent. */
 async function requestBuiltBy(
+  format: RequestFormat | undefined,
   build: (transport: Transport) => Promise<Response>,
 ): Promise<PreparedRequest> {
   let prepared: PreparedRequest | null = null
@@ -288,8 +291,9 @@ async function requestBuiltBy(
     async [customFetch](url, { body, headers }) {
       // Without compression, tokens can still be found in the raw bytes of a response that was cut
       // off.
-      const all = { ...headers, "accept-encoding": "identity" }
-      prepared = { url, headers: Object.entries(all), body: body.toString() }
+      const all = { ...formatHeaders(headers, format), "accept-encoding": "identity" }
+      const text = format?.encoding === "json" ? formAsJson([...body]) : body.toString()
+      prepared = { url, headers: Object.entries(all), body: text }
       return new Response()
     },
   })

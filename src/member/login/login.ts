@@ -3,9 +3,10 @@
  * that a quorum commits. If two of them compete, core/refresh/state/apply.ts decides.
  */
 
-import { QuorateError, deviceRemovedError } from "../../core/base/errors.ts"
+import { QuorateError, deviceRemovedError, appOutdatedError } from "../../core/base/errors.ts"
 import { fitsInLogEntry } from "../../core/oauth/answers/tokens.ts"
-import type { RefreshParameters, ProviderSettings } from "../../core/oauth/types.ts"
+import type { RefreshParameters, ProviderSettings, ClientIdentity } from "../../core/oauth/types.ts"
+import { identityOf, isSameClient, relationTo } from "../../core/oauth/provider.ts"
 import type { LoginVerdict } from "../../core/refresh/logout-record.ts"
 import { wasRemoved } from "../../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
@@ -25,7 +26,7 @@ import { supportsIdempotencySecret } from "../compat/idempotency-secret.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import { type AccessBox, trimTokensToFit, newFacts } from "../state/access-box.ts"
 import { encryptTokenPair, clientSecretEncryptionContext } from "../state/encrypted-tokens.ts"
-import { lineagesToRemember, isKnownLogin } from "../state/known-login.ts"
+import { lineagesToRemember, isKnownLogin, knownLineages } from "../state/known-login.ts"
 import { serializeRefreshSecret } from "../state/refresh-secret.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 
@@ -68,8 +69,11 @@ export class LoginCommands {
     return this.#stateMachine.state.provider?.settings ?? null
   }
 
-  async configure(settings: ProviderSettings, clientSecret: string | null): Promise<void> {
+  async configure(given: ProviderSettings, clientSecret: string | null): Promise<void> {
     const currentSettings = this.provider()
+    // The log takes an added issuer for another server.
+    const isOfLog = currentSettings !== null && isSameClient(currentSettings, given)
+    const settings = isOfLog ? { ...given, ...identityOf(currentSettings) } : given
     const same = currentSettings !== null && differingSetting(currentSettings, settings) === null
     if (same && clientSecret === null) return
     // Wait until this member has read its own admission. It reads the log from the beginning, and
@@ -128,6 +132,7 @@ export class LoginCommands {
     const { localLogout } = this.#options
     if (localLogout.isPending) await this.#proposals.until(() => !localLogout.isPending)
     if (isCancelled()) throw loggedOutMeanwhile()
+    this.#refuseUnknownMove(login)
     const epoch = (login.after ?? this.#stateMachine.state.epoch) + 1
     const pair = this.#firstPair(login, refreshToken, lineage, epoch)
     const verdict = await this.#proposals.submit({ type: "login", pair })
@@ -155,6 +160,24 @@ export class LoginCommands {
     return token
   }
 
+  /** Returns the two clients if the new login would replace a login of another one. */
+  #moveOf({
+    terms,
+  }: LoginTokens): { readonly from: ClientIdentity; readonly to: ClientIdentity } | null {
+    const { loginProvider, state } = this.#stateMachine
+    const [from, to] = [state.pair && loginProvider.client(state), terms?.client ?? this.provider()]
+    return from === null || to === null || isSameClient(from, to) ? null : { from, to }
+  }
+
+  /** An application without the update must not take the login back from the updated ones. */
+  #refuseUnknownMove(login: LoginTokens): void {
+    const move = this.#moveOf(login)
+    if (move === null) return
+    const provider = this.#stateMachine.loginProvider.given.find(move.to)
+    if (provider === undefined || relationTo(provider, move.from) !== "replaced")
+      throw appOutdatedError()
+  }
+
   #firstPair(login: LoginTokens, refreshToken: string, lineage: Lineage, epoch: Epoch): TokenPair {
     const secret = {
       refreshToken,
@@ -162,7 +185,13 @@ export class LoginCommands {
     }
     const text = serializeRefreshSecret(secret)
     const { state } = this.#stateMachine
-    const given = lineagesToRemember(state, this.#box(), lineage, login)
+    const given = lineagesToRemember(
+      state,
+      this.#box(),
+      lineage,
+      login,
+      this.#moveOf(login) !== null,
+    )
     const finding = this.#options.notes?.known(epoch).finding
     const facts = { ...newFacts(login, this.#options.programs?.known()), given, finding }
     const { tokens } = trimTokensToFit(this.#stateMachine.state, text, {
@@ -206,6 +235,11 @@ export class LoginCommands {
     const token = tokens.current
     const verdict = this.#options.localLogout.verdict()
     if (login.after !== undefined || verdict === "end") return null
+    // An application may import its old file at each start, also after it has moved.
+    if (login.isOwn !== true && this.#moveOf(login) !== null) {
+      this.#refuseUnknownMove(login)
+      if (knownLineages(state.pair, this.#box()).includes(lineage)) throw tokensOfReplacedClient()
+    }
     if (!isKnownLogin(state, this.#box(), lineage, login)) return null
     if (verdict === "withhold") {
       const message = "this device was logged out after these tokens were issued"
@@ -272,6 +306,14 @@ export async function submitLogout(
 function loggedOutMeanwhile(): QuorateError {
   const message = "this device was logged out before the login was committed"
   return new QuorateError("TIMEOUT", "retryable", message, { hint: "log in again" })
+}
+
+function tokensOfReplacedClient(): QuorateError {
+  const message = "these tokens belong to the authorization server or client that was replaced"
+  return new QuorateError("LOGIN_REQUIRED", "login", message, {
+    hint: "call `login()`",
+    statusCause: "provider_replaced",
+  })
 }
 
 function tokenTooLong(which: string): QuorateError {

@@ -16,6 +16,7 @@ import type { DeletedLogin } from "../../core/ports/commands.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import type { SendExchange } from "../../core/ports/token-endpoint.ts"
 import type { SurveyResponse } from "../../core/ports/transport.ts"
+import { type BlobName, REVOCATION_BLOBS } from "../../core/ports/storage.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
 import type { Epoch, Lineage, MemberId, TokenPair } from "../../core/refresh/types.ts"
 import type { LocalLogout } from "./local-logout.ts"
@@ -143,7 +144,9 @@ export class PendingRevocations {
 
   constructor(options: PendingRevocationsOptions) {
     this.#options = options
-    this.#logins = this.#read()
+    this.#logins = REVOCATION_BLOBS.flatMap((name) => this.#read(name)).toSorted(
+      (a, b) => a.sinceMs - b.sinceMs,
+    )
     this.#lineage = options.views.applied.pair?.lineage
   }
 
@@ -301,7 +304,7 @@ export class PendingRevocations {
   }
 
   #endsOneLogin(): boolean {
-    const { provider } = this.#options.stateMachine.state
+    const { provider } = this.#options.stateMachine.planned()
     return provider !== null && serverOfSettings(provider.settings)?.endsOneLogin === true
   }
 
@@ -329,9 +332,9 @@ export class PendingRevocations {
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX)
   }
 
-  #read(): readonly PendingRevocation[] {
+  #read(name: BlobName): readonly PendingRevocation[] {
     const { identity, storage } = this.#options
-    const bytes = storage.readBlob("unended") ?? new Uint8Array()
+    const bytes = storage.readBlob(name) ?? new Uint8Array()
     const text = tryOrNull(() => Buffer.from(identity.open(bytes, CONTEXT)).toString("utf8"))
     const stored = text === null ? [] : (JSON.parse(text) as readonly StoredRevocation[])
     return stored.map((login) => ({ ...login, secret: fromReleasedSecret(login.secret) }))
@@ -343,13 +346,27 @@ export class PendingRevocations {
   }
 
   #write(logins: readonly PendingRevocation[]): void {
-    const { crypto, identity, storage } = this.#options
+    const names = new Set([...this.#logins, ...logins].map(blobOf))
     this.#logins = logins
     this.#options.changed()
     this.#pauseMs = PAUSE_MS
+    for (const name of names)
+      this.#writeBlob(
+        name,
+        logins.filter((login) => blobOf(login) === name),
+      )
+  }
+
+  #writeBlob(name: BlobName, logins: readonly PendingRevocation[]): void {
+    const { crypto, identity, storage } = this.#options
     const stored = logins.map((login) => ({ ...login, secret: toReleasedSecret(login.secret) }))
     const seal = (): Uint8Array =>
       crypto.sealTo(identity.encryptionKey, Buffer.from(JSON.stringify(stored), "utf8"), CONTEXT)
-    storage.writeBlobEventually("unended", logins.length === 0 ? new Uint8Array() : seal())
+    storage.writeBlobEventually(name, logins.length === 0 ? new Uint8Array() : seal())
   }
+}
+
+/** Releases up to 0.9.0 send every token in `unended` to the server that the log names. */
+function blobOf({ secret }: PendingRevocation): BlobName {
+  return secret.refreshParameters?.client === undefined ? "unended" : "unended-moved"
 }

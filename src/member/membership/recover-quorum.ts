@@ -125,7 +125,7 @@ function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void 
         : wrapKeysForNewMember(whole.state, whole.secrets.keyring, { ...me, id }),
     isRestored: oldDisk.hasLostLog || waitsToRejoin,
     awaitsLogin,
-    dependsOnApi: whole.dependsOnApi(),
+    isStricterThanLog: whole.isStricterThanLog,
     atMs: server.nowMs(),
   })
   const newState = withAuditLine(options, whole.state, state, id)

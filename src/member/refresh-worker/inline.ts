@@ -35,7 +35,7 @@ import {
   type AnsweredRequest,
   iterateResponses,
   currentMoment,
-  responseEncryptionContext,
+  decryptResponse,
   sendRequest,
 } from "./send-request.ts"
 
@@ -216,8 +216,6 @@ export class InlineRefreshWorker implements RefreshWorker {
    * anyway.
    */
   #open(key: AttemptKey, sealed: Uint8Array): Exchange | null {
-    return tryOrNull(() =>
-      decodeExchange(this.#options.identity.open(sealed, responseEncryptionContext(key))),
-    )
+    return tryOrNull(() => decodeExchange(decryptResponse(this.#options.identity, key, sealed)))
   }
 }

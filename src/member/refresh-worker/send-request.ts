@@ -18,7 +18,7 @@ import type {
   UptimeMoment,
   AttemptClaims,
 } from "../../core/ports/refresh-worker.ts"
-import type { Crypto } from "../../core/ports/crypto.ts"
+import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import type {
   PreopenedConnection,
   ExchangeOptions,
@@ -68,9 +68,27 @@ export interface AnsweredRequest {
   readonly others?: AsyncIterable<AnsweredRequest> | undefined
 }
 
-/** Part of the encrypted record, so that it opens only as the response to this attempt. */
-export function responseEncryptionContext(key: AttemptKey): string {
-  return `quorate exchange ${key.epoch}.${key.generation}.${key.parent}.${key.lock}.${key.attempt}`
+/**
+ * Part of the encrypted record, so that it opens only as the response to this attempt.
+ *
+ * @param isHidden see `PreparedRequest.hidesResponse`.
+ */
+export function responseEncryptionContext(key: AttemptKey, isHidden = false): string {
+  const name = isHidden ? "quorate exchange 2" : "quorate exchange"
+  return `${name} ${key.epoch}.${key.generation}.${key.parent}.${key.lock}.${key.attempt}`
+}
+
+/** Decrypts a response of the journal. @throws QuorateError `KEY_UNUSABLE`. */
+export function decryptResponse(
+  identity: Pick<Identity, "open">,
+  key: AttemptKey,
+  sealed: Uint8Array,
+): Uint8Array {
+  try {
+    return identity.open(sealed, responseEncryptionContext(key))
+  } catch {
+    return identity.open(sealed, responseEncryptionContext(key, true))
+  }
 }
 
 /**
@@ -219,8 +237,9 @@ async function sendOnce(
   { ahead, mayClaim, signal }: Connecting,
 ): Promise<SentRequest> {
   const { clock, crypto, encryptionKey, journal, send } = parts
+  const context = responseEncryptionContext(key, request.hidesResponse)
   let claimed = false
-  const sealer = lazily(() => crypto.sealerTo(encryptionKey, responseEncryptionContext(key)))
+  const sealer = lazily(() => crypto.sealerTo(encryptionKey, context))
   const exchange = await send(request, {
     ahead,
     signal,

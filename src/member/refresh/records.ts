@@ -10,7 +10,7 @@
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { isRevoked } from "../../core/oauth/answers/revocation.ts"
-import type { CauseCode } from "../../core/oauth/types.ts"
+import type { CauseCode, RefreshParameters } from "../../core/oauth/types.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import { auditRows } from "../../core/refresh/state/audit-log.ts"
 import {
@@ -67,7 +67,7 @@ export class JournalCleanup {
       const isOfHead = key.parent === pair?.lineage && key.generation >= generation - 1
       const isHistory = isOlder(key, { epoch, generation }) && !isOfHead
       if (!isHistory) hasAnswer ||= isOfHead
-      else if (hasReplaced(kept, stateMachine.state)) hasAnswer = true
+      else if (hasReplaced(kept, stateMachine.planned())) hasAnswer = true
       else if (pair !== null && isBesides(key, pair) && worker.latest(key) > 1) continue
       // After a new login nothing is revoked, because some servers would also revoke the new login
       // of the same account.
@@ -118,7 +118,7 @@ export class JournalCleanup {
 async function revokeUnused(
   { key, exchange }: RecordedAnswer,
   revoked: RefreshSecret | null,
-  { worker, endpoint: current, send }: JournalCleanupOptions,
+  { worker, endpoint: current, send, stateMachine }: JournalCleanupOptions,
 ): Promise<boolean> {
   const endpoint = current()
   if (endpoint?.revoke === undefined) return false
@@ -126,7 +126,10 @@ async function revokeUnused(
     const outcome = await endpoint.interpret(exchange)
     const minted = outcome.type === "granted" ? outcome.tokens.refreshToken : null
     const isNew = minted !== null && minted !== revoked?.refreshToken
-    const request = isNew ? await endpoint.revoke(minted, revoked?.refreshParameters) : null
+    const server = serverOfEpoch(key.epoch, stateMachine)
+    const refreshParameters = { parameters: [], ...revoked?.refreshParameters, ...server }
+    const request =
+      isNew && server !== null ? await endpoint.revoke(minted, refreshParameters) : null
     const answer =
       request === null
         ? null
@@ -138,6 +141,16 @@ async function revokeUnused(
     // The server's metadata can't be read, or the store failed. The next clean-up tries again.
     return false
   }
+}
+
+/** Returns null if it isn't known any more which server has issued the tokens of that login. */
+function serverOfEpoch(
+  epoch: number,
+  { endedLogin, loginProvider, state }: StateMachine,
+): Pick<RefreshParameters, "client" | "format"> | null {
+  if (endedLogin?.epoch === epoch) return { client: endedLogin.client, format: endedLogin.format }
+  const isCertain = state.provider !== null && loginProvider.given.hasOnly(state.provider.settings)
+  return isCertain ? { client: undefined, format: undefined } : null
 }
 
 /**
@@ -265,7 +278,7 @@ export class JournalReader {
     keptAnswers: readonly RecordedAnswer[],
     endpoint: TokenEndpoint,
   ): Promise<ResultEntry | null> {
-    const { state } = this.#options.stateMachine
+    const state = this.#options.stateMachine.planned()
     const results: ResultEntry[] = []
     const besides = keptAnswers.filter((answer) => isBesides(answer.key, pair))
     for (const { key, exchange } of besides) {

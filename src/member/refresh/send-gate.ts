@@ -166,7 +166,7 @@ function allowedDelayMs(
   { isOver, stateMachine, worker }: SendGate,
   { pair, lock }: Attempt<unknown>,
 ): number {
-  const policy = stateMachine.state.provider?.settings.replayPolicy
+  const policy = stateMachine.planned().provider?.settings.replayPolicy
   if (lock?.doubt == null || policy?.type !== "grace" || isOver()) return Infinity
   const sentAgoMs = worker.sentAgoMs?.(attemptKey(pair, lock.number, 1)) ?? null
   return allowedResendDelayMs(policy.windowSeconds, sentAgoMs)
@@ -234,14 +234,15 @@ function journalState(
   const hasPlaceholders = withoutLock > 1
   // A resend can't be the same as two requests that were for different APIs.
   const mixesApis = withoutLock > 0 && target !== null
-  // If a lock was replaced or its holder removed, the log no longer says which API it was for.
+  // If a lock was replaced or its holder removed, the log no longer says what was sent under it.
   const { pair: loggedPair, spenders } = stateMachine.state
-  const lacksApi = pair === loggedPair && spenders.length > 0 && stateMachine.dependsOnApi()
+  const wasReplaced = pair === loggedPair && spenders.length > 0 && stateMachine.isStricterThanLog
   return {
     isBusy: sends === null,
     response: granted?.outcome.type ?? rejected?.outcome.type ?? null,
     unknownOutcomes,
-    isIncomplete: lacksRequests || hasPlaceholders || mixesApis || lacksApi || oldDisk.holds(pair),
+    isIncomplete:
+      lacksRequests || hasPlaceholders || mixesApis || wasReplaced || oldDisk.holds(pair),
   }
 }
 

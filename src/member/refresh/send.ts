@@ -9,12 +9,7 @@ import {
   refreshParametersForTarget,
   type TokenTarget,
 } from "../../core/oauth/targets.ts"
-import type {
-  CauseCode,
-  Exchange,
-  PreparedRequest,
-  ProviderSettings,
-} from "../../core/oauth/types.ts"
+import type { CauseCode, Exchange, PreparedRequest } from "../../core/oauth/types.ts"
 import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import {
@@ -26,7 +21,6 @@ import {
 import { isFullMember } from "../../core/refresh/state/members.ts"
 import type {
   AttemptKey,
-  ClusterState,
   LogEntry,
   TokenPair,
   RefreshLock,
@@ -420,32 +414,5 @@ export class RefreshSender {
       { exchange, startedAt: null },
       key.attempt,
     )
-  }
-}
-
-// The token endpoint of the provider that the cluster agreed on. It is built again when the
-// provider's settings change.
-
-/**
- * @returns null until the cluster knows its provider, and for a member that may not refresh if the
- *   client has a secret, which such a member can't read.
- */
-export function endpointOfCluster(
-  stateMachine: StateMachine,
-  build: (settings: ProviderSettings, clientSecret: string | null) => TokenEndpoint,
-): () => TokenEndpoint | null {
-  let built: { of: ClusterState["provider"]; endpoint: TokenEndpoint } | null = null
-  return () => {
-    const { provider } = stateMachine.state
-    if (provider === null) return null
-    const isLimited = stateMachine.devices().some((one) => one.self && one.capability !== "full")
-    if (isLimited && provider.secretBox !== null) return null
-    if (built?.of !== provider) {
-      built = {
-        of: provider,
-        endpoint: build(provider.settings, stateMachine.secrets.clientSecret()),
-      }
-    }
-    return built.endpoint
   }
 }

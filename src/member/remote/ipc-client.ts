@@ -234,7 +234,7 @@ function isTooOld(error: unknown): boolean {
 /** Returns true if callers would get the same token from both. */
 export function sameToken(a: CurrentToken | null, b: CurrentToken | null): boolean {
   if (a === null || b === null) return a === b
-  if (a.refused?.length !== b.refused?.length) return false
+  if (a.refused?.length !== b.refused?.length || a.isUnconfigured !== b.isUnconfigured) return false
   return a.accessToken === b.accessToken && isSameVersion(a, b)
 }
 

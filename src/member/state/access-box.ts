@@ -15,13 +15,14 @@ import { isJsonObject } from "../../core/oauth/json.ts"
 import { isLoginRequest } from "../../core/oauth/login-request.ts"
 import { isSigningKey } from "../../core/oauth/signing-key.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
-import type { SigningKey, TokenResponse } from "../../core/oauth/types.ts"
+import type { SigningKey, TokenResponse, ClientIdentity } from "../../core/oauth/types.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { LoginNotes } from "../../core/ports/login-notes.ts"
 import type { PlaceholdersByDevice } from "../../core/ports/shared-programs.ts"
 import type { ClusterState, Generation, Lineage } from "../../core/refresh/types.ts"
 import { isGrantFinding } from "../../core/oauth/grant-finding.ts"
 import { PAIR_BYTES_MAX } from "../../core/oauth/answers/tokens.ts"
+import { isClientIdentity } from "../../core/oauth/provider.ts"
 import { encodeState } from "../../io/wire/entries.ts"
 import { SNAPSHOT_BYTES_MAX } from "../../io/wire/schemas.ts"
 
@@ -34,6 +35,10 @@ export interface LoginFacts extends LoginNotes {
    * key.
    */
   readonly dpopKey?: SigningKey | undefined
+  /** A copy of `RefreshParameters.client`, for those who only read the access token. */
+  readonly client?: ClientIdentity | undefined
+  /** See `LoginTokens.importedScope`. Releases up to 0.9.0 leave it out. */
+  readonly importedScope?: string | undefined
   /** The name of the account, such as an email address. */
   readonly account?: string | undefined
   /** What the first token is for, if the login names it. */
@@ -107,6 +112,8 @@ export function serializeAccessBox(
     tokenType,
     isOwn: isOwn === true || undefined,
     dpopKey,
+    client: facts.client,
+    importedScope: facts.importedScope,
     account,
     target,
     targets,
@@ -134,6 +141,7 @@ export function readAccessBox(text: string): AccessBox | null {
   const { accessToken, account, dpopKey, finding, idToken, isOwn, request, tokenType } = value ?? {}
   const { given, life, lostScope, others, programKeys, programs, refreshesLate, target, targets } =
     value ?? {}
+  const { client, importedScope } = value ?? {}
   const serverFields = serverFieldsIn({ ...value?.serverFields })
   if (typeof accessToken !== "string" || typeof tokenType !== "string") return null
   return {
@@ -141,6 +149,8 @@ export function readAccessBox(text: string): AccessBox | null {
     tokenType,
     ...(isOwn === true && { isOwn }),
     ...(isSigningKey(dpopKey) && { dpopKey }),
+    ...(isClientIdentity(client) && { client }),
+    ...(isText(importedScope) && { importedScope }),
     ...(typeof account === "string" && { account }),
     ...((idToken === null || typeof idToken === "string") && { idToken }),
     ...(isTarget(target) && { target }),
@@ -183,13 +193,24 @@ function isOther(value: unknown): value is OtherToken {
 
 /** The facts of a new login. */
 export function newFacts(
-  { isOwn, request, target, targets, terms: refreshParameters, tokens }: LoginTokens,
+  { importedScope, isOwn, request, target, targets, terms: refreshParameters, tokens }: LoginTokens,
   programs?: PlaceholdersByDevice,
 ): LoginFacts {
   const account = accountNameFromIdToken(tokens.idToken) ?? undefined
   const { serverFields } = tokens
-  const dpopKey = refreshParameters?.dpopKey
-  return { isOwn, dpopKey, account, target, targets, serverFields, request, programs }
+  const { client, dpopKey } = refreshParameters ?? {}
+  return {
+    isOwn,
+    dpopKey,
+    client,
+    importedScope,
+    account,
+    target,
+    targets,
+    serverFields,
+    request,
+    programs,
+  }
 }
 
 /** Returns what the next pair of the same login takes over. An account may be renamed. */

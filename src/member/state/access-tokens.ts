@@ -9,6 +9,7 @@ import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { keptAfterRefusalUntilMs } from "../../core/refresh/planner/refusals.ts"
 import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
+import { lacksRefreshToken } from "../../core/refresh/state/members.ts"
 import {
   type ClusterState,
   expiresAtMs,
@@ -25,6 +26,7 @@ import type { ServerClock } from "../time/server-clock.ts"
 import type { TokenLife } from "./access-box.ts"
 import { refreshableFromMs } from "./refresh-window.ts"
 import type { Secrets } from "./secrets.ts"
+import type { LoginProvider } from "./login-provider.ts"
 
 /** At most this many tokens of a login raise the limit of refreshes. */
 const TOKENS_COUNTED = 3
@@ -38,14 +40,21 @@ export interface AccessTokensOptions {
 export class AccessTokens {
   readonly #options: AccessTokensOptions
   readonly #secrets: Secrets
+  readonly #provider: LoginProvider
   #state: ClusterState
   #token: CurrentToken | null = null
   /** `ServerClock.guessedSinceMs` when the token was opened. */
   #guessedSinceMs: number | null = null
 
-  constructor(options: AccessTokensOptions, secrets: Secrets, state: ClusterState) {
+  constructor(
+    options: AccessTokensOptions,
+    secrets: Secrets,
+    provider: LoginProvider,
+    state: ClusterState,
+  ) {
     this.#options = options
     this.#secrets = secrets
+    this.#provider = provider
     this.#state = state
     secrets.keysOpened.subscribe(() => (this.#token = this.open(this.#state.pair)))
   }
@@ -79,6 +88,12 @@ export class AccessTokens {
   timeChanged(): void {
     this.#token = this.open(this.#state.pair)
     this.#guessedSinceMs = this.#options.server.guessedSinceMs
+  }
+
+  /** Called when this device was given a provider. */
+  providersChanged(): void {
+    const token = this.open(this.#state.pair)
+    if (token?.isUnconfigured !== this.#token?.isUnconfigured) this.#token = token
   }
 
   /** Decrypts the access token of a pair. Returns null if this member may not open it. */
@@ -119,6 +134,9 @@ export class AccessTokens {
         target,
         targets,
         serverFields,
+        client: box.client,
+        isUnconfigured: this.#isUnconfigured(pair) || undefined,
+        requestedScope: box.request === undefined ? box.importedScope : (box.request.scope ?? ""),
         halfLifeMs: this.#hasOneToken() ? undefined : pair.lifetimeMs / 2,
       }),
       ...(others.length > 0 && {
@@ -134,8 +152,16 @@ export class AccessTokens {
 
   /** True if the server invalidates a login's access token when it issues the next one. */
   #hasOneToken(): boolean {
-    const { provider } = this.#state
-    return provider !== null && serverOfSettings(provider.settings)?.hasOneToken === true
+    const client = this.#provider.client(this.#state)
+    return client !== null && serverOfSettings(client)?.hasOneToken === true
+  }
+
+  /** A read-only member needs no provider, because it sends no requests. */
+  #isUnconfigured(pair: TokenPair): boolean {
+    const state = { pair, provider: this.#state.provider }
+    return (
+      !this.#provider.isConfigured(state) && !lacksRefreshToken(this.#state, this.#options.self)
+    )
   }
 
   /**

@@ -8,6 +8,8 @@
 import { asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
 import { isClientKey, isSigningKey } from "../../core/oauth/signing-key.ts"
 import type { RefreshParameters } from "../../core/oauth/types.ts"
+import { isClientIdentity } from "../../core/oauth/provider.ts"
+import { isPairs, isRequestFormat } from "../../core/oauth/request-format.ts"
 import type { EncryptedToken } from "../../core/refresh/types.ts"
 import { keyUnusable } from "../../io/crypto/aead.ts"
 import {
@@ -69,21 +71,17 @@ export function decryptRefreshSecret(
   const text = Buffer.from(keyring.open(encrypted, context)).toString("utf8")
   if (!hasRefreshParameters(encrypted)) return { refreshToken: text, refreshParameters: null }
   const { refreshToken, terms: refreshParameters, ...rest } = asObjectOrEmpty(parseJson(text))
-  const { clientKey, dpopKey, idempotencySecret, parameters, ...others } =
+  const { client, clientKey, dpopKey, format, idempotencySecret, parameters, ...others } =
     asObjectOrEmpty(refreshParameters)
   const isWhole =
     typeof refreshToken === "string" &&
-    isParameters(parameters) &&
+    isPairs(parameters) &&
+    (client === undefined || isClientIdentity(client)) &&
+    (format === undefined || isRequestFormat(format)) &&
     (dpopKey === undefined || isSigningKey(dpopKey)) &&
     (clientKey === undefined || isClientKey(clientKey)) &&
     ["string", "undefined"].includes(typeof idempotencySecret) &&
     Object.keys({ ...rest, ...others }).length === 0
   if (isWhole) return { refreshToken, refreshParameters: refreshParameters as RefreshParameters }
   throw keyUnusable("the login has parameters that this version does not support", "update quorate")
-}
-
-function isParameters(value: unknown): value is RefreshParameters["parameters"] {
-  const isPair = (one: unknown): boolean =>
-    Array.isArray(one) && one.length === 2 && one.every((text) => typeof text === "string")
-  return Array.isArray(value) && value.every(isPair)
 }

@@ -25,9 +25,10 @@ const ENDED_MS = 1_000
  * any time.
  */
 export function refreshableFromMs(stateMachine: OpenedState, pair: TokenPair): number | null {
-  const { provider } = stateMachine.state
-  const known = provider && serverOfSettings(provider.settings)?.refreshWindowSeconds
+  const box = stateMachine.secrets.accessBox(pair)
+  const client = box?.client ?? stateMachine.state.provider?.settings
+  const known = client && serverOfSettings(client)?.refreshWindowSeconds
   if (known != null) return expiresAtMs(pair) - known * 1_000 + MARGIN_MS
-  const isLate = stateMachine.secrets.accessBox(pair)?.refreshesLate === true
+  const isLate = box?.refreshesLate === true
   return isLate ? expiresAtMs(pair) + ENDED_MS : null
 }

@@ -21,15 +21,20 @@ import type {
   TokenPair,
 } from "../../core/refresh/types.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { RefreshParameters } from "../../core/oauth/types.ts"
+import { allowsTakeover } from "../../core/oauth/policy.ts"
 import { decodeSnapshotData, encodeState, snapshotLogLevel } from "../../io/wire/entries.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import { hasValidResultSignature, readEntry, signEntry } from "./signed-entries.ts"
 import { AccessTokens } from "./access-tokens.ts"
 import { Secrets } from "./secrets.ts"
+import type { DeviceProviders } from "./device-providers.ts"
+import { LoginProvider } from "./login-provider.ts"
 
 export interface StateMachineOptions {
   readonly crypto: Crypto
   readonly identity: Identity
+  readonly providers?: DeviceProviders | undefined
   readonly refreshesMax?: number | undefined
   readonly self: MemberId
   readonly server: ServerClock
@@ -44,11 +49,18 @@ export interface AppliedEntry {
   readonly verdict: ApplyResult
 }
 
+/** Where the tokens of a late response are revoked, and how. */
+interface EndedLogin extends Pick<RefreshParameters, "client" | "format"> {
+  readonly epoch: number
+}
+
 export class StateMachine {
   /** The encrypted parts of the state, as far as this member may read them. */
   readonly secrets: Secrets
   /** The access tokens of the state, as callers get them. */
   readonly tokens: AccessTokens
+  /** The server and the client of the login. */
+  readonly loginProvider: LoginProvider
   /**
    * The pair before the current one, while this member keeps it. `previous-tokens.ts` decides for
    * how long.
@@ -57,6 +69,7 @@ export class StateMachine {
   readonly #options: StateMachineOptions
   #state: ClusterState
   #hasRevokedLogin = false
+  #endedLogin: EndedLogin | null = null
   readonly #decoded = new WeakMap<Uint8Array, SignedEntry | null>()
   /** The bytes of the entry that this member signed last. */
   #lastSigned: Uint8Array = new Uint8Array()
@@ -66,7 +79,8 @@ export class StateMachine {
     this.#options = options
     this.#state = initialClusterState(clusterId, members)
     this.secrets = new Secrets(options, this.#state)
-    this.tokens = new AccessTokens(options, this.secrets, this.#state)
+    this.loginProvider = new LoginProvider(this.secrets, options.providers)
+    this.tokens = new AccessTokens(options, this.secrets, this.loginProvider, this.#state)
   }
 
   /**
@@ -78,6 +92,11 @@ export class StateMachine {
     return this.#hasRevokedLogin
   }
 
+  /** The last login whose end this run has seen. */
+  get endedLogin(): EndedLogin | null {
+    return this.#endedLogin
+  }
+
   get state(): ClusterState {
     return this.#state
   }
@@ -87,21 +106,30 @@ export class StateMachine {
    * can differ: each API has its own idempotency key, and the server takes another key for reuse.
    * Also true while this member can't open the pair, and so can't tell.
    */
-  dependsOnApi({ pair, provider }: ClusterState = this.#state): boolean {
+  #dependsOnApi({ pair, provider }: ClusterState): boolean {
     if (pair === null || provider?.settings.replayPolicy.type !== "idempotent") return false
     const box = this.secrets.accessBox(pair)
     return box === null || (box.targets ?? []).length > 0
   }
 
+  /** True if the log lets members take a lock over, but the policy that this one plans by doesn't. */
+  get isStricterThanLog(): boolean {
+    return allowsTakeover(this.#state.provider) && !allowsTakeover(this.planned().provider)
+  }
+
   /**
-   * Returns the state with the replay policy that this member plans by: `strict` for a login that
-   * {@link dependsOnApi}. Only the holder then resends, under a lock that names the API. Requests
-   * and the log's rules keep the configured policy, because older releases apply the same log.
+   * Returns the state with the login's client, and the replay policy that this member plans by: its
+   * own if that is stricter, and `strict` for a login whose requests depend on the API. Only the
+   * holder then resends, under a lock that names the API. Requests and the log's rules keep the
+   * agreed policy, because other devices and older releases apply the same log.
    */
   planned(state: ClusterState = this.#state): ClusterState {
-    const { provider } = state
-    if (provider === null || !this.dependsOnApi(state)) return state
-    const settings = { ...provider.settings, replayPolicy: { type: "strict" } } as const
+    const [{ provider }, own] = [state, this.loginProvider.settings(state)]
+    if (provider === null || own === null) return state
+    const settings = this.#dependsOnApi(state)
+      ? ({ ...own, replayPolicy: { type: "strict" } } as const)
+      : own
+    if (settings === provider.settings) return state
     return { ...state, provider: { ...provider, settings } }
   }
 
@@ -236,6 +264,12 @@ export class StateMachine {
   }
 
   #setState(state: ClusterState): void {
+    const { pair } = this.#state
+    if (pair !== null && state.pair === null)
+      this.#endedLogin = tryOrNull(() => {
+        const { client, format } = this.secrets.refreshSecret(pair).refreshParameters ?? {}
+        return { epoch: pair.epoch, client, format }
+      })
     this.#state = state
     this.secrets.stateChanged(state)
     this.tokens.stateChanged(state)

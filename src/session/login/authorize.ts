@@ -12,20 +12,20 @@ import {
 import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
 import { readTokens } from "../../core/oauth/answers/tokens.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
+import { certainReplayPolicy, type KnownProvider } from "../../core/oauth/provider.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
 import { checkParameters } from "../../io/oauth/login/browser.ts"
 import {
   type LoginResponse,
   type LoginServer,
   resolveLoginServer,
-  withClientAndDpopKeys,
+  withRefreshParameters,
 } from "../../io/oauth/login/login.ts"
 import { loopbackRedirect } from "../../io/oauth/login/loopback-redirect.ts"
 import { revoke } from "../../io/oauth/revoke.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
-import type { KnownProvider } from "../profile/inspect.ts"
 import type { LoginOptions } from "../types.ts"
 import { raceWithAbort } from "../keep-alive.ts"
 import {
@@ -37,7 +37,6 @@ import {
 import { runInteractiveLogin, customResultPageRenderer, chooseLoginFlow } from "./ask-person.ts"
 import type { KeepAccessToken } from "../handover-types.ts"
 import type { RequestedAccess } from "./given-tokens.ts"
-import { certainReplayPolicy } from "./provider.ts"
 
 /** What a login asks the server for, and what becomes of its tokens. */
 export interface LoginPlan {
@@ -98,7 +97,7 @@ export async function authorize(
   let help = "log in again"
   try {
     const plan = await makePlan(ended)
-    const server = withClientAndDpopKeys(plan.server, plan.asks.terms)
+    const server = withRefreshParameters(plan.server, plan.asks.terms)
     if (chooseLoginFlow(server, options) === "browser") {
       redirect = isLoopback
         ? await loopbackRedirect({ uri: redirectUri, page: customResultPageRenderer(options) })

@@ -41,7 +41,11 @@ export function parseGivenTokens(
       )
     const asks = requestedAccess(given)
     assertTargetsSupported(settings && serverOfSettings(settings), asks)
-    return { ...login, ...asks }
+    return {
+      ...login,
+      ...asks,
+      ...(typeof given.scope === "string" && { importedScope: given.scope }),
+    }
   }
   if (!NAMES.some((name) => name in given)) return null
   return readGiven(given as TokenResponse | ServerTokens, issuedAtMs, clientId)

@@ -7,15 +7,21 @@ import { isQuorateError } from "../../core/base/errors.ts"
 import { omitUndefined } from "../../core/base/defined.ts"
 import { loginRequest, secondLoginParameters } from "../../core/oauth/login-request.ts"
 import type { RefreshParameterOptions } from "../../core/oauth/refresh-parameters.ts"
+import { isStandardFormat, withFormat } from "../../core/oauth/request-format.ts"
 import { scopeIncludingTargets } from "../../core/oauth/targets.ts"
-import type { ReplayPolicy } from "../../core/oauth/types.ts"
+import type {
+  ReplayPolicy,
+  ClientIdentity,
+  ProviderSettings,
+  SigningKey,
+} from "../../core/oauth/types.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
+import { isSameClient, type KnownProvider } from "../../core/oauth/provider.ts"
 import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import type { LoginServer } from "../../io/oauth/login/login.ts"
 import { newSigningKey } from "../../io/oauth/proofs.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
-import type { KnownProvider } from "../profile/inspect.ts"
 import type { StandbySwitch } from "../standby/coordinator.ts"
 import {
   assertSecondLoginAllowed,
@@ -23,11 +29,13 @@ import {
   sharedLoginChanged,
   standbyScope,
 } from "../standby/matching.ts"
+import type { SavedLogin } from "../standby/types.ts"
 import { loginNotCommitted } from "../tokens/token-errors.ts"
 import type { LoginOptions } from "../types.ts"
-import { requestedAccess, assertTargetsSupported } from "./given-tokens.ts"
+import { requestedAccess, assertTargetsSupported, type RequestedAccess } from "./given-tokens.ts"
 import { type AttemptDependencies, authorize, requestsOf } from "./authorize.ts"
 import { confirmState, findQuorum } from "./confirm-state.ts"
+import { withProviderParameters } from "./provider.ts"
 import { waitUntil } from "../status/wait-for-status.ts"
 
 export interface LogInDependencies extends AttemptDependencies {
@@ -38,13 +46,21 @@ export interface LogInDependencies extends AttemptDependencies {
    *   members.
    */
   readonly refuse: () => void
+  /** See `SessionProvider.prepareLogin`. */
+  readonly prepare?: () => Promise<void>
+  /** The settings in the log. Absent if a process of 0.9.0 or older has loaded this file. */
+  readonly agreed?: () => ProviderSettings | null
   /**
    * Gives the tokens to the cluster.
    *
    * @param policy what the server does if a refresh token comes twice. Undefined if that is not
    *   certain.
    */
-  readonly store: (login: LoginTokens, policy: ReplayPolicy | undefined) => Promise<CurrentToken>
+  readonly store: (
+    login: LoginTokens,
+    policy: ReplayPolicy | undefined,
+    provider: KnownProvider,
+  ) => Promise<CurrentToken>
 }
 
 /** How long the server may take to revoke an earlier login, in ms. */
@@ -62,10 +78,13 @@ export async function logIn(
     const isCurrent = await confirmState(coordinator, ended).finally(dependencies.refuse)
     if (!isCurrent) throw loginNotCommitted(coordinator.status())
     throwIfForbiddenHere("log in", coordinator.status().members)
+    await dependencies.prepare?.()
     const provider = dependencies.provider()
     const found = await serverOf(dependencies, provider, ended)
     await endEarlierLogin(coordinator, ended)
-    const asks = requestedAccess({ ...withOwnScope(options, provider), targets: options.targets })
+    const own = withOwnScope(options, provider, dependencies.agreed?.() ?? provider.settings)
+    const access = requestedAccess({ ...own, targets: options.targets })
+    const asks = omitUndefined({ ...access, terms: withProviderParameters(access.terms, provider) })
     assertTargetsSupported(found.known, asks)
     const scope = scopeIncludingTargets(options.scope ?? found.scope, options.targets ?? [])
     const request = loginRequest(scope, options.parameters)
@@ -76,13 +95,22 @@ export async function logIn(
       asks,
       parameters: options.parameters,
       store: (login, policy, keep) =>
-        giveToCluster(dependencies, { login: { ...login, request }, policy, epoch, ended, keep }),
+        giveToCluster(dependencies, {
+          login: { ...login, request },
+          policy,
+          provider,
+          epoch,
+          ended,
+          keep,
+        }),
       revokesUnused: true,
     }
   })
 }
 
 export interface StandbyLogInDependencies extends AttemptDependencies {
+  /** The client of this session, if it is known. */
+  readonly client?: ClientIdentity | null
   readonly fallback: Pick<StandbySwitch, "createStandby" | "standbyTemplate" | "verifyStandby">
 }
 
@@ -94,23 +122,16 @@ export async function logInStandby(
   const { fallback } = dependencies
   let created: CurrentToken | null = null
   const token = await authorize(options, dependencies, async (ended) => {
-    const shared = await fallback.standbyTemplate()
+    const shared = await templateFor(dependencies)
     const { provider, request, target, targets, terms: loginParameters } = shared
     assertSecondLoginAllowed(serverOfSettings(provider.settings))
     const found = await serverOf(dependencies, provider, ended)
     if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
-    const ownParameters = loginParameters && {
-      parameters: loginParameters.parameters,
-      ...omitUndefined({
-        clientKey: loginParameters.clientKey,
-        dpopKey: loginParameters.dpopKey && newSigningKey(),
-      }),
-    }
     return {
       provider,
       server: { ...found, scope: scopeIncludingTargets(scope, [target ?? {}, ...(targets ?? [])]) },
-      asks: omitUndefined({ target, targets, terms: ownParameters ?? undefined }),
+      asks: standbyAccess(shared, loginParameters?.dpopKey && newSigningKey()),
       parameters: request ? secondLoginParameters(request, options.parameters) : options.parameters,
       store: async (login) => (created = await fallback.createStandby(login, shared)),
       revokesUnused: revokesGrantsSeparately(provider.settings),
@@ -120,6 +141,48 @@ export async function logInStandby(
   if (token !== created) throw sharedLoginChanged()
   await fallback.verifyStandby(options.signal ?? new AbortController().signal)
   return dependencies.coordinator.token() ?? token
+}
+
+/** Makes a standby login of tokens that the application has obtained by its own login flow. */
+export async function importStandby(
+  given: LoginTokens,
+  signal: AbortSignal,
+  dependencies: StandbyLogInDependencies,
+): Promise<CurrentToken> {
+  const { coordinator, fallback } = dependencies
+  signal.throwIfAborted()
+  const shared = await templateFor(dependencies)
+  assertSecondLoginAllowed(serverOfSettings(shared.provider.settings))
+  const { issuedAtMs, terms, tokens } = given
+  const login = { issuedAtMs, tokens, ...standbyAccess(shared, terms?.dpopKey) }
+  const token = await fallback.createStandby(login, shared)
+  await fallback.verifyStandby(signal)
+  return coordinator.token() ?? token
+}
+
+async function templateFor({ client, fallback }: StandbyLogInDependencies): Promise<SavedLogin> {
+  const shared = await fallback.standbyTemplate()
+  if (client != null && !isSameClient(client, shared.provider.settings)) throw sharedLoginChanged()
+  return shared
+}
+
+/**
+ * Returns the access of the shared login. A moved standby login names its client too, although its
+ * own log does, because the shared login's member revokes it.
+ */
+function standbyAccess(
+  { provider, target, targets, terms }: SavedLogin,
+  dpopKey: SigningKey | undefined,
+): RequestedAccess {
+  const { client, clientKey, format, parameters = [] } = withFormat(terms, provider.format) ?? {}
+  const own = omitUndefined({
+    client,
+    clientKey,
+    dpopKey,
+    format: isStandardFormat(format) ? undefined : format,
+  })
+  const isPlain = terms === null && Object.keys(own).length === 0
+  return omitUndefined({ target, targets, terms: isPlain ? undefined : { parameters, ...own } })
 }
 
 function serverOf(
@@ -134,6 +197,7 @@ function serverOf(
 interface NewLogin {
   readonly login: LoginTokens
   readonly policy: ReplayPolicy | undefined
+  readonly provider: KnownProvider
   /** The cluster's epoch before this login. */
   readonly epoch: number
   readonly ended: AbortSignal
@@ -143,12 +207,12 @@ interface NewLogin {
 /** Tries until the cluster has committed the login, or the login's time is over. */
 async function giveToCluster(
   { coordinator, store }: LogInDependencies,
-  { ended, epoch, keep, login, policy }: NewLogin,
+  { ended, epoch, keep, login, policy, provider }: NewLogin,
 ): Promise<CurrentToken> {
   for (;;) {
     if (!(await findQuorum(coordinator, ended))) throw loginNotCommitted(coordinator.status())
     try {
-      return await store(login, policy)
+      return await store(login, policy, provider)
     } catch (error) {
       const token = coordinator.token()
       if (token?.accessToken === login.tokens.accessToken && token.epoch > epoch) return token
@@ -176,8 +240,13 @@ async function endEarlierLogin(
 }
 
 /** Some servers want the scope in each refresh. They get this login's scope, not the usual one. */
-function withOwnScope(options: LoginOptions, { settings }: KnownProvider): RefreshParameterOptions {
-  const { refreshParameters, scope } = options
+function withOwnScope(
+  options: LoginOptions,
+  { settings }: KnownProvider,
+  agreed: ProviderSettings,
+): RefreshParameterOptions {
+  const isUsual = settings.scope === agreed.scope && isSameClient(settings, agreed)
+  const { refreshParameters, scope = isUsual ? undefined : (settings.scope ?? undefined) } = options
   const isRepeated = scope !== undefined && serverOfSettings(settings)?.repeatsScope !== undefined
   return isRepeated ? { ...options, refreshParameters: { scope, ...refreshParameters } } : options
 }

@@ -61,7 +61,7 @@ export interface LoginOptions extends TargetOptions {
   /**
    * Tokens that were obtained elsewhere: the token response, either unchanged or with this
    * library's field names. The user isn't prompted, and of the other options only `ifNeeded`,
-   * `resource` and `refreshParameters` apply. If the cluster has already imported and refreshed
+   * `standby`, `resource` and `refreshParameters` apply. If the cluster has already imported and refreshed
    * these tokens, nothing changes and the current token is returned.
    */
   readonly tokens?: TokenResponse | ServerTokens | undefined
@@ -84,7 +84,9 @@ export interface LoginOptions extends TargetOptions {
    * Creates a standby login: a second grant for the same account, which only this device holds and
    * uses while it has no quorum. Works with or without a quorum, and leaves the shared login alone.
    * The scope, targets, refresh parameters and keys follow the shared login, so those options are
-   * ignored. Its `parameters` are repeated. Can't be combined with `tokens`.
+   * ignored. Its `parameters` are repeated. With `tokens`, the user isn't prompted: they must come
+   * from a separate authorization, and be given to no other device. Tokens that are known to have
+   * belonged to the shared login cause `USAGE`.
    *
    * Warn the user first: a server that allows one grant for each user and client revokes the shared
    * login on all devices when it issues this one.

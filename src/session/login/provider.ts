@@ -3,28 +3,89 @@
  * that the cluster has agreed on, or what is known of the server.
  */
 
-import { usageError } from "../../core/base/errors.ts"
-import { parseReplayPolicy } from "../../core/oauth/policy.ts"
+import { usageError, type QuorateError } from "../../core/base/errors.ts"
 import { clientNotConfiguredError } from "../../core/status/permissions.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
-import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
-import type { ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
+import type {
+  ProviderSettings,
+  ReplayPolicy,
+  ClientIdentity,
+  RefreshParameters,
+} from "../../core/oauth/types.ts"
+import {
+  certainReplayPolicy,
+  differingIdentity,
+  identityOf,
+  isSameClient,
+  type KnownProvider,
+} from "../../core/oauth/provider.ts"
+import { isStandardFormat } from "../../core/oauth/request-format.ts"
 import type { MemberStatus } from "../../core/ports/coordinator.ts"
 import type { ProviderChange, ProviderOptions } from "../../io/wire/options/session.ts"
 import { hasOldRelease } from "../compat/first-release.ts"
-import type { KnownProvider } from "../profile/inspect.ts"
+import type { ProfileProvider } from "../profile/settings.ts"
 
-/**
- * These settings of a login never change, because another server or client means another account.
- */
-const IDENTITY = ["issuer", "tokenEndpoint", "clientId"] as const
-
-export function isSameClient(agreed: ProviderSettings, settings: ProviderSettings): boolean {
-  return IDENTITY.every((field) => agreed[field] === settings[field])
+/** @param what has the other provider, such as a profile. */
+export function providerMismatch(
+  what: string,
+  known: ClientIdentity,
+  wanted: ClientIdentity,
+): QuorateError {
+  return usageError(
+    "PROVIDER_MISMATCH",
+    `${what} was set up with another ${differingIdentity(known, wanted) ?? "provider"}`,
+    "to move to the new one, name the earlier server and client in the option `provider.replaces` of `openSession`. Otherwise use the same ones, or another `profile`",
+  )
 }
 
 /**
- * Returns the settings for a login. The cluster's may be newer than the profile's.
+ * Returns the provider for a login of an application. A setting counts if the application has
+ * changed it since the profile was set up. Otherwise the cluster's counts, which `setProvider` may
+ * have changed.
+ */
+export function updatedProvider(
+  own: KnownProvider,
+  ofProfile: ProfileProvider | null,
+  agreed: ProviderSettings | null,
+): KnownProvider {
+  const first = ofProfile && isSameClient(ofProfile.settings, own.settings) ? ofProfile : null
+  const endpoints = own.endpoints ?? first?.endpoints
+  if (agreed === null || !isSameClient(agreed, own.settings)) return { ...own, endpoints }
+  const isStale = own.clientSecret === null || first?.formerSecrets?.includes(own.clientSecret)
+  const secret = isStale ? (first?.clientSecret ?? null) : own.clientSecret
+  const { clientAuthentication: method, issuer, scope } = own.settings
+  const keepsMethod = method === first?.settings.clientAuthentication && secret !== null
+  const settings = {
+    ...agreed,
+    issuer: issuer ?? agreed.issuer,
+    scope: scope === (first?.settings.scope ?? null) ? agreed.scope : scope,
+    clientAuthentication: keepsMethod ? agreed.clientAuthentication : method,
+  }
+  const clientSecret = settings.clientAuthentication === "none" ? null : secret
+  return { ...own, settings, clientSecret, endpoints }
+}
+
+/**
+ * Adds what a member needs beyond the log's settings to refresh a login of this provider. Adds
+ * nothing for a plain one, so that older releases can still refresh it.
+ *
+ * @param agreed the client that the log names.
+ */
+export function withProviderParameters(
+  refreshParameters: RefreshParameters | undefined,
+  { format, settings }: KnownProvider,
+  agreed: ClientIdentity = settings,
+): RefreshParameters | undefined {
+  const added = {
+    ...(!isSameClient(agreed, settings) && { client: identityOf(settings) }),
+    ...(!isStandardFormat(format) && { format }),
+  }
+  if (Object.keys(added).length === 0) return refreshParameters
+  return { parameters: [], ...refreshParameters, ...added }
+}
+
+/**
+ * Returns the settings for a login of a profile without an application. The cluster's may be newer than the profile's.
  *
  * @param own null if this device has joined the cluster.
  * @param sharedSecret the client secret in a fleet, whose processes may all know it.
@@ -50,12 +111,6 @@ export function currentProvider(
     "this device does not have the client secret",
     "call `setProvider()` first, or log in on the device that was set up with the secret",
   )
-}
-
-/** Returns the server's replay policy if it is certain. */
-export function certainReplayPolicy(known: KnownServer | null): ReplayPolicy | undefined {
-  const policy = parseReplayPolicy(known?.replayPolicy ?? "")
-  return policy.ok ? policy.value : undefined
 }
 
 /**
@@ -100,11 +155,7 @@ export function changedSettings(
   known: ProviderSettings | null,
 ): ProviderSettings {
   if (known === null) return wanted
-  const other = IDENTITY.find((field) => known[field] !== wanted[field])
-  if (other !== undefined) {
-    const message = `the cluster was set up with another ${other}`
-    throw usageError("PROVIDER_MISMATCH", message, "use the same settings, or another `profile`")
-  }
+  if (!isSameClient(known, wanted)) throw providerMismatch("the cluster", known, wanted)
   const isNewSecret = change.clientSecret !== undefined && known.clientAuthentication === "none"
   const isSaid = change.clientAuthentication !== undefined || isNewSecret
   return {

@@ -2,6 +2,7 @@
 
 import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/status/fail-fast.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
+import { appOutdatedError } from "../../core/base/errors.ts"
 import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
 import { loginDemand } from "../tokens/demand-login.ts"
 import { quorumNotFound, timedOut } from "../tokens/token-errors.ts"
@@ -17,7 +18,8 @@ const FIRST_TOKEN_MS = 30_000
  * has no token at all, because it may have joined a moment ago, or if its login was rejected,
  * because they may have a new one.
  *
- * @throws QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if only unreachable devices know the response.
+ * @throws QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if only unreachable devices know the response;
+ *   `UPDATE_NEEDED`.
  */
 export async function hasStoredLogin(
   coordinator: Coordinator,
@@ -32,6 +34,7 @@ export async function hasStoredLogin(
     clock.nowMs() >= searchEndsMs && lacksVoters(status)
   const isDecided = (status: ClusterStatus): boolean =>
     status.stage === "relogin" ||
+    status.cause === "app_outdated" ||
     (hasLogin(status) && (!wasRejected || status.ifClosed !== undefined)) ||
     isCutOff(status)
 
@@ -39,11 +42,12 @@ export async function hasStoredLogin(
   if (demand !== null) coordinator.demand(demand)
   await waitUntil(coordinator, signal, OWN_LOG_MS, (status) => !isApplyingOwnLog(status))
   await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
-  if (coordinator.status().stage === "relogin") {
+  if (coordinator.status().stage === "relogin" || coordinator.status().cause === "app_outdated") {
     await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
     await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
   }
   const status = coordinator.status()
+  if (status.cause === "app_outdated") throw appOutdatedError()
   if (status.stage === "relogin") return !needsLoginFirst(status)
   if (hasLogin(status)) return true
   // There was a login, so the user has logged out.
@@ -59,8 +63,8 @@ function isWitness({ members }: ClusterStatus): boolean {
  * A member reports a revoked login, and `ifClosed` for any other, only once it has a quorum. A sole
  * voter needs no network for that.
  */
-function isApplyingOwnLog({ ifClosed, members, stage }: ClusterStatus): boolean {
+function isApplyingOwnLog({ cause, ifClosed, members, stage }: ClusterStatus): boolean {
   const voters = members.filter(({ role }) => role === "voter")
   const isSoleVoter = voters.length === 1 && voters.some(({ self }) => self)
-  return isSoleVoter && stage !== "relogin" && ifClosed === undefined
+  return isSoleVoter && stage !== "relogin" && cause !== "app_outdated" && ifClosed === undefined
 }

@@ -47,7 +47,7 @@ import { blobText } from "../profile/blob-text.ts"
 import { keepTokenCache } from "../profile/cached-token.ts"
 import { type FirstLog, establishFirstLog } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
-import { saveProviderChange } from "../profile/settings.ts"
+import { saveProviderChange, endpointsOf, saveApplications } from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"
 import { type StandbyHooks, standbyHooks } from "../standby/member-hooks.ts"
 import { createLoginNotesStore } from "../standby/login-notes.ts"
@@ -173,16 +173,19 @@ function rememberPort(
 function aboutProvider(
   { atRest, record }: Profile,
   storage: Storage,
-): Pick<ClusterCoordinatorOptions, "configured" | "endpoint"> {
+): Pick<ClusterCoordinatorOptions, "configured" | "endpoint" | "providers"> {
   // The server's metadata is public, so it isn't encrypted.
   const store: MetadataStore = {
     read: () => blobText(storage, "metadata"),
     write: (text) => storage.writeBlob("metadata", Buffer.from(text, "utf8")),
   }
   const metadata = new MetadataCache({ store })
-  const endpoints = record.provider?.endpoints
   return {
-    endpoint: (settings, clientSecret) =>
+    providers: {
+      saved: record.applications ?? [],
+      save: (applications) => saveApplications(storage, atRest, applications),
+    },
+    endpoint: (settings, clientSecret, endpoints = endpointsOf(record, settings)) =>
       tokenEndpoint({ settings, clientSecret, metadata, endpoints }),
     configured: (settings, clientSecret) =>
       saveProviderChange(storage, atRest, settings, clientSecret),

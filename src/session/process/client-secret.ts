@@ -6,34 +6,47 @@
  */
 
 import { kindOfCode } from "../../core/oauth/servers/refusals.ts"
+import { isSameClient, type KnownProvider } from "../../core/oauth/provider.ts"
+import type { ProviderSettings } from "../../core/oauth/types.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
-import type { ProfileRecord } from "../profile/settings.ts"
 
 /**
  * Offers the application's secret to the cluster once per session. If both secrets are wrong, two
  * applications would otherwise replace each other's secret forever.
  *
+ * @param first the settings that the profile was set up with. Null if it has joined its cluster.
  * @returns a function that tells whether the secret may still resolve a rejection with this cause.
  *   If so, callers keep waiting.
  */
 export function offerSecret(
-  coordinator: Pick<Coordinator, "provider" | "run" | "subscribe">,
-  { clientSecret, settings }: NonNullable<ProfileRecord["provider"]>,
+  coordinator: Pick<Coordinator, "provider" | "run" | "subscribe" | "token">,
+  { clientSecret, settings }: KnownProvider,
+  first: ProviderSettings | null = settings,
 ): (cause: string) => boolean {
-  if (clientSecret === null) return () => false
+  const { clientAuthentication: method } = settings
+  const isNewMethod = method !== first?.clientAuthentication
+  // Only an application that once had a secret can know that the client needs none any more.
+  if (clientSecret === null && (first === null || !isNewMethod)) return () => false
+  // The secret in the log goes to the server that the log names.
+  const mayHelp = (cause: string | null): boolean =>
+    kindOfCode(cause ?? "") === "client" &&
+    coordinator.token()?.client === undefined &&
+    isSameClient(coordinator.provider() ?? settings, settings)
   let isOver = false
   let stop = (): void => {}
   const look = (cause: string | null): void => {
-    if (kindOfCode(cause ?? "") !== "client") return
+    if (!mayHelp(cause)) return
     stop()
     const end = (): void => void (isOver = true)
     // This fails without a quorum, or on a device that may not change settings. Then the status
     // keeps showing the problem.
     const agreed = coordinator.provider() ?? settings
-    coordinator.run("configure", { settings: agreed, clientSecret }).then(end, end)
+    const keepsMethod = !isNewMethod && agreed.clientAuthentication !== "none"
+    const offered = keepsMethod ? agreed : { ...agreed, clientAuthentication: method }
+    coordinator.run("configure", { settings: offered, clientSecret }).then(end, end)
   }
   stop = coordinator.subscribe((event) => {
     if (event.type === "status") look(event.status.cause)
   })
-  return (cause) => !isOver && kindOfCode(cause) === "client"
+  return (cause) => !isOver && mayHelp(cause)
 }

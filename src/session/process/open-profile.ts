@@ -8,9 +8,12 @@
  * death, that would take ten times as long as everything else in a takeover.
  */
 
+import { isDeepStrictEqual } from "node:util"
+
 import { awaitLazyImport } from "../../core/base/late.ts"
+import { tryOrNull } from "../../core/base/errors.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
-import type { ProviderSettings } from "../../core/oauth/types.ts"
+import type { KnownProvider } from "../../core/oauth/provider.ts"
 import { refreshPolicyOf } from "../../core/refresh/planner/refresh-policy.ts"
 import { refreshesWithoutQuorum } from "../../core/status/fail-fast.ts"
 import { isCommandProcess } from "../../io/http/proxy.ts"
@@ -49,8 +52,8 @@ import {
   openOrCreateKey,
   type ProfileRecord,
   readRecord,
-  assertSameProvider,
 } from "../profile/settings.ts"
+import { assertKnownClient } from "../profile/known-client.ts"
 import { ClusterSession } from "../session.ts"
 import { StandbySwitch } from "../standby/coordinator.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
@@ -63,6 +66,7 @@ import { loadNetworkCode } from "./load-network.ts"
 import { loadPrimaryCode } from "./load-primary.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
 import { PrimaryElection } from "./primary-election.ts"
+import { attemptWithOwnSettings } from "./own-attempt.ts"
 import { restorePolicyForOldReleases } from "../compat/old-releases.ts"
 
 export { hostLock, setUp } from "../profile/profile.ts"
@@ -139,12 +143,8 @@ async function open(
     if (election.role === null) shared.useSavedToken(tokenWithoutPrimary(directory, sealed))
     restorePolicyForOldReleases(shared, record.provider)
     logTaken(log, record.provider)
-    const wanted = parseProviderOptions(options)
-    if (wanted !== null) {
-      const known = record.provider ?? (await agreedProvider(shared, directory, sealed))
-      const withSecret = known && { clientSecret: wanted.clientSecret, ...known }
-      assertSameProvider(withSecret, wanted, directory.path)
-    }
+    const application = await applicationOf(options, record, directory, sealed)
+    if (application !== undefined) election.introduce(application)
     const fallback = withFallback(shared, joining, sealed)
     coordinator = fallback.coordinator
     await keepAliveDuring(fallback.start())
@@ -157,9 +157,11 @@ async function open(
       witnessKeys: options.cluster?.witnessKeys,
       explainsAtOnce: isShortLived,
       provider: record.provider,
+      application,
+      applications: () => recordOf(directory, sealed).applications ?? [],
       refreshesWithoutQuorum: () =>
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
-      ...(wanted !== null && { canRecoverFrom: offerSecret(shared, wanted) }),
+      ...(application && { canRecoverFrom: recoveryOf(shared, application, record) }),
       invite: async (given) => {
         const { openInvitation } = await loadInviteCode()
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
@@ -299,20 +301,38 @@ function logTaken(log: ReturnType<typeof openLog>, provider: ProfileRecord["prov
 }
 
 /**
- * Returns the provider's settings that a joined profile got from its cluster, without the secret.
- * Null if it has none yet.
+ * Returns the provider that the options name. One that the profile has saved was checked before, so
+ * an IPC client loads the schemas only after an update.
+ *
+ * @throws QuorateError `INVALID_OPTIONS`, `PROVIDER_MISMATCH`.
  */
-async function agreedProvider(
-  coordinator: Coordinator,
+async function applicationOf(
+  options: SessionOptions,
+  record: ProfileRecord,
   directory: ProfileDirectory,
-  sealed: AtRestCipher,
-): Promise<{ readonly settings: ProviderSettings } | null> {
-  const confirmed = coordinator.provider()
-  if (confirmed !== null) return { settings: confirmed }
-  // The member hasn't heard from the other members since it started, so read what its disk says.
-  const { inspectProfile } = await awaitLazyImport(import("../profile/inspect.ts"))
-  const { provider } = inspectProfile(directory, sealed)
-  return provider && { settings: provider }
+  key: AtRestCipher,
+): Promise<KnownProvider | undefined> {
+  if (options.provider === undefined) return undefined
+  const wanted = tryOrNull(() => parseProviderOptions(options))
+  const saved = [record.provider, ...(record.applications ?? [])]
+  if (wanted !== null && saved.some((one) => isDeepStrictEqual(one, wanted))) return wanted
+  const { parseSessionOptions } = await awaitLazyImport(import("../../io/wire/options/session.ts"))
+  const { provider } = parseSessionOptions({ profile: ".", provider: options.provider })
+  if (provider !== null) await assertKnownClient(provider, record, directory, key)
+  return provider ?? undefined
+}
+
+/** See `FeedParts.canRecoverFrom`. */
+function recoveryOf(
+  shared: Coordinator,
+  application: KnownProvider,
+  { provider }: ProfileRecord,
+): (cause: string) => boolean {
+  const ways = [
+    offerSecret(shared, application, provider?.settings ?? null),
+    attemptWithOwnSettings(shared, application),
+  ]
+  return (cause) => ways.some((mayHelp) => mayHelp(cause))
 }
 
 /** Reads the profile's settings. The primary process may be running meanwhile. */

@@ -19,6 +19,7 @@ import type { Clock } from "../../core/ports/clock.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { HeldLock, MachineLock } from "../../core/ports/machine-lock.ts"
+import type { KnownProvider } from "../../core/oauth/provider.ts"
 import { hasRecord } from "../profile/settings.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import { PrimaryProxy } from "./failover.ts"
@@ -128,6 +129,7 @@ export class PrimaryElection {
   #endPause: () => void = () => {}
   #unwatch: () => void = () => {}
   #cancelStay: () => void = () => {}
+  #provider: KnownProvider | null = null
 
   constructor(options: PrimaryElectionOptions) {
     this.#options = options
@@ -147,6 +149,18 @@ export class PrimaryElection {
   /** Undefined unless this process is the primary process. */
   get memberPort(): MemberPort | undefined {
     return this.#currentRole?.memberPort
+  }
+
+  /** Tells this primary process, and each later one, the provider of this application. */
+  introduce(provider: KnownProvider): void {
+    this.#provider = provider
+    this.#introduceTo(this.#currentRole)
+  }
+
+  /** Not awaited, because the primary may be suspended. One of an older release declines. */
+  #introduceTo(role: CurrentRole | null): void {
+    if (role?.role === "ipc-client" && this.#provider !== null)
+      role.coordinator.run("introduce", { provider: this.#provider }).catch(() => {})
   }
 
   /**
@@ -294,6 +308,7 @@ export class PrimaryElection {
     this.#options.log?.info(
       role.role === "primary" ? "became the primary process" : "connected to the primary process",
     )
+    this.#introduceTo(role)
     this.coordinator.connect(role.coordinator)
     role.accepted()
     return true

@@ -23,6 +23,8 @@ import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/
 import { PrimaryTickets } from "../invite/primary-tickets.ts"
 import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.ts"
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
+import { readRecord } from "../profile/settings.ts"
+import { assertKnownClient } from "../profile/known-client.ts"
 import { buildMember, loadWitnessStorage } from "./build-member.ts"
 import { yieldToEventLoop } from "./load-in-steps.ts"
 import type { PrimaryMember } from "./primary-election.ts"
@@ -85,7 +87,13 @@ export async function hostProfile(
     const sealed = await keyOf(settings.provider !== null)
     const storage = sqliteStorage(directory.stateDb)
     try {
-      const profile = openProfile(directory, storage, sealed, wantedSettings(settings))
+      const record = readRecord(storage, sealed)
+      if (record !== null && settings.provider !== null)
+        await assertKnownClient(settings.provider, record, directory, sealed)
+      const profile = openProfile(directory, storage, sealed, {
+        ...wantedSettings(settings),
+        isApplication: true,
+      })
       await learnTimeAfterBoot({ directory, atRest: sealed, storage, log })
       const witnessUrl = settings.cluster.witnessStorage ?? storage.readBlob("witness-url")
       const witness = witnessUrl === null ? undefined : await loadWitnessStorage()

@@ -119,7 +119,8 @@ export function cachedToken(
   target: TokenTarget | null = null,
 ): CachedToken | null {
   const token = tokenFor(kept, target)
-  if (token === null) return null
+  // Only a session can say why this device gets no token.
+  if (token === null || token.isUnconfigured === true) return null
   const isSure = isOfThisBoot(kept, systemClock)
   const left = isSure ? remainingLifetimeMs(token, systemClock) : -1
   // The saved uptime may be from before a restart, so the date follows from the time that is left.
@@ -218,6 +219,7 @@ function isSameStoredToken(known: CurrentToken | null, token: CurrentToken | nul
   const isNear = Math.abs(known.endsAtUptimeMs - token.endsAtUptimeMs) < 1_000
   // Older releases don't save the ID token, so a token without one is saved again.
   const isWhole = known.idToken !== undefined || token.idToken === undefined
+  if (known.isUnconfigured !== token.isUnconfigured || !known.client !== !token.client) return false
   return isNear && isWhole && known.epoch === token.epoch && known.generation === token.generation
 }
 

@@ -3,8 +3,9 @@
  * is the profile's primary, and changes nothing.
  */
 
-import { storeError } from "../../core/base/errors.ts"
-import type { ProviderSettings } from "../../core/oauth/types.ts"
+import { storeError, tryOrNull } from "../../core/base/errors.ts"
+import type { ProviderSettings, ClientIdentity } from "../../core/oauth/types.ts"
+import { findProvider, isSameClient, replayPolicyFor } from "../../core/oauth/provider.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { ClusterState, LogEntry, MemberId, TokenPair } from "../../core/refresh/types.ts"
@@ -15,14 +16,12 @@ import { decodeAdmission } from "../../io/wire/admission.ts"
 import { decodeState } from "../../io/wire/entries.ts"
 import { FrameError } from "../../io/wire/errors.ts"
 import { decodeEntryWithoutSignature } from "../../io/wire/signed.ts"
-import { notInitialized, type ProfileRecord, readRecord } from "./settings.ts"
-
-/** The settings of the authorization server and the client, with the client's secret. */
-export type KnownProvider = NonNullable<ProfileRecord["provider"]>
+import { notInitialized, readRecord } from "./settings.ts"
+import { decryptCachedToken } from "./cached-token.ts"
 
 export interface ProfileFacts {
   /**
-   * The settings that the cluster agreed on, or else those of `quorate init`. Null if this device
+   * The settings of the login, or else those of `quorate init`. Null if this device
    * doesn't know any yet.
    */
   readonly provider: ProviderSettings | null
@@ -45,8 +44,36 @@ export function inspectProfile(directory: ProfileDirectory, sealed: AtRestCipher
   const log = savedLog(directory)
   const pair = newestPair(log)
   const lifetimes = pair && { accessMs: pair.lifetimeMs, refreshMs: pair.refreshLifetimeMs }
-  const agreed = log.entries.findLast((entry) => entry?.type === "provider") ?? log.state?.provider
-  return { provider: agreed?.settings ?? record.provider?.settings ?? null, lifetimes }
+  const agreed = agreedSettings(log) ?? record.provider?.settings ?? null
+  const moved = movedClient(directory, sealed)
+  if (moved === undefined || agreed === null) return { provider: agreed, lifetimes }
+  const own = findProvider(record.applications ?? [], moved)
+  const replayPolicy = replayPolicyFor(moved, agreed, own)
+  return { provider: own === undefined ? null : { ...own.settings, replayPolicy }, lifetimes }
+}
+
+/** Returns the client that the log names, and that of the login if it has moved. */
+export function savedClients(
+  directory: ProfileDirectory,
+  sealed: AtRestCipher,
+): readonly ClientIdentity[] {
+  return [agreedSettings(savedLog(directory)), movedClient(directory, sealed)].filter(
+    (client) => client !== undefined,
+  )
+}
+
+/** The log ignores every entry for another client than its first. */
+function agreedSettings({ entries, state }: SavedLog): ProviderSettings | undefined {
+  const named = [state?.provider, ...entries.filter((entry) => entry?.type === "provider")]
+  const all = named.flatMap((one) => one?.settings ?? [])
+  return all.findLast((settings) => isSameClient(settings, all[0] ?? settings))
+}
+
+function movedClient(
+  { stateDb }: ProfileDirectory,
+  sealed: AtRestCipher,
+): ClientIdentity | undefined {
+  return tryOrNull(() => decryptCachedToken(sqliteView(stateDb).readBlob("view"), sealed))?.client
 }
 
 /** What a member's log says, committed or not. */

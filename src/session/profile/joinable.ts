@@ -9,6 +9,7 @@ import { QuorateError, tryOrNull } from "../../core/base/errors.ts"
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { classify } from "../../core/oauth/answers/outcome.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import { REVOCATION_BLOBS } from "../../core/ports/storage.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { AttemptKey, LogEntry } from "../../core/refresh/types.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
@@ -19,7 +20,7 @@ import { sqliteView } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { decodeExchange } from "../../io/wire/exchange.ts"
 import { readMark } from "../../member/membership/mark.ts"
-import { responseEncryptionContext } from "../../member/refresh-worker/send-request.ts"
+import { decryptResponse } from "../../member/refresh-worker/send-request.ts"
 import { StandbyFiles } from "../standby/files.ts"
 import { newestPair, onDisk, savedLog } from "./inspect.ts"
 import { type Profile, savedProfile } from "./profile.ts"
@@ -159,7 +160,7 @@ function pendingWork(profile: Profile): string | null {
   const { courierDb, courierLock, gatewayClients, stateDb } = profile.directory
   if (moveRecordsIn(gatewayClients).length > 0)
     return "a login on its way to or from a program's file"
-  if ((sqliteView(stateDb).readBlob("unended")?.length ?? 0) > 0)
+  if (REVOCATION_BLOBS.some((name) => (sqliteView(stateDb).readBlob(name)?.length ?? 0) > 0))
     return "a login that the server hasn't revoked"
   if (!existsSync(courierDb)) return null
   // The lock comes first, because a refresh worker journals its response before it releases it.
@@ -178,7 +179,7 @@ function pendingWork(profile: Profile): string | null {
  */
 function hasNewRefreshToken({ directory, identity, record }: Profile): boolean {
   const isHarmlessResponse = (key: AttemptKey, sealed: Uint8Array): boolean => {
-    const exchange = decodeExchange(identity.open(sealed, responseEncryptionContext(key)))
+    const exchange = decodeExchange(decryptResponse(identity, key, sealed))
     if (exchange.response === null || exchange.response.status >= 300) return true
     const outcome = classify(exchange, true)
     if (outcome.type !== "granted") return false

@@ -14,15 +14,16 @@ import { hostName } from "../../io/machine/system-names.ts"
 import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
+import { isSameClient, withProvider } from "../../core/oauth/provider.ts"
 import { sqliteStorage, sqliteView } from "../../io/storage/sqlite.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
 import { LISTEN_OF_0_1_0 } from "../compat/first-release.ts"
+import { providerMismatch } from "../login/provider.ts"
 import {
   notInitialized,
   openOrCreateKey,
   type ProfileRecord,
   readRecord,
-  assertSameProvider,
   sealRecord,
 } from "./settings.ts"
 
@@ -44,6 +45,8 @@ export interface WantedSettings {
   /** Null if the options name none. The profile then keeps its own addresses. */
   readonly listen: readonly string[] | null
   readonly provider: ProfileRecord["provider"]
+  /** True if that is the provider of an application, and `assertKnownClient` has accepted it. */
+  readonly isApplication?: boolean
 }
 
 /**
@@ -61,10 +64,14 @@ export function openProfile(
   const kept = readRecord(storage, sealed)
   if (kept === null && wanted.provider === null) throw notInitialized(directory.path)
   const hasListened = storage.readBlob("port") !== null
-  const record =
+  const base =
     kept === null
       ? newRecord(wanted)
       : recordWithNewSettings(kept, wanted, directory.path, hasListened)
+  const record =
+    wanted.isApplication === true && wanted.provider !== null
+      ? { ...base, applications: withProvider(base.applications ?? [], wanted.provider) }
+      : base
   const identity = loadOrCreateIdentity(storage, sealed)
   if (!isDeepStrictEqual(record, kept)) {
     storage.writeBlob("profile", sealRecord(record, sealed))
@@ -122,16 +129,25 @@ function recordWithNewSettings(
   path: string,
   hasListened: boolean,
 ): ProfileRecord {
-  assertSameProvider(known.provider, wanted.provider, path)
-  const { endpoints } = wanted.provider ?? {}
-  const hasEndpoints = known.provider !== null && endpoints !== undefined
-  const provider = hasEndpoints ? { ...known.provider, endpoints } : known.provider
+  const provider = withNewEndpoints(known.provider, wanted, path)
   const hasOldDefault =
     known.isListenChosen !== true && isDeepStrictEqual(known.listen, LISTEN_OF_0_1_0)
   // A profile that has listened before keeps its addresses, because another device on this machine
   // may know them.
   const before = hasOldDefault && !hasListened ? LISTEN_ON_ALL_ADDRESSES : known.listen
   return { ...known, provider, ...listenFields(wanted, before) }
+}
+
+function withNewEndpoints(
+  known: ProfileRecord["provider"],
+  { isApplication = false, provider: wanted }: WantedSettings,
+  path: string,
+): ProfileRecord["provider"] {
+  if (known === null || wanted === null) return known
+  const { endpoints, settings } = wanted
+  if (isSameClient(known.settings, settings)) return endpoints ? { ...known, endpoints } : known
+  if (isApplication) return known
+  throw providerMismatch(path, known.settings, settings)
 }
 
 /**

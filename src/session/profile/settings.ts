@@ -9,7 +9,8 @@ import { isDeepStrictEqual } from "node:util"
 import { type QuorateError, usageError, storeError, loginError } from "../../core/base/errors.ts"
 import { keyLocationText } from "../../core/base/key-location.ts"
 import type { Endpoints } from "../../core/oauth/servers/known-server.ts"
-import type { ProviderSettings } from "../../core/oauth/types.ts"
+import type { ProviderSettings, ClientIdentity } from "../../core/oauth/types.ts"
+import { isSameClient, type KnownProvider } from "../../core/oauth/provider.ts"
 import { atRest } from "../../io/crypto/at-rest.ts"
 import { createKey, keyLocation, readKey } from "../../io/machine/keys/profile-key.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
@@ -35,20 +36,26 @@ export interface ProfileRecord {
    */
   readonly isListenChosen?: boolean | undefined
   /** Null if the profile joined a cluster and knows the provider only from its log. */
-  readonly provider: {
-    readonly settings: ProviderSettings
-    readonly clientSecret: string | null
-    /** True if the user named no replay policy, so that `settings` have the default. */
-    readonly isPolicyOpen?: boolean | undefined
-    readonly endpoints?: Endpoints | undefined
-    /**
-     * The settings that the cluster was last given on this device. Applications may name these or
-     * the original `settings`. 0.1.0 only compares the original settings.
-     */
-    readonly changed?: ProviderSettings | undefined
-  } | null
+  readonly provider: ProfileProvider | null
+  /**
+   * The providers with which applications have opened the profile, one for each client, and the
+   * newest last. Releases up to 0.9.0 keep this field, but only read `provider`.
+   */
+  readonly applications?: readonly KnownProvider[] | undefined
 }
 
+/** The provider that a profile was set up with, but with the newest client secret. */
+export interface ProfileProvider extends KnownProvider {
+  /**
+   * The settings that the cluster was last given on this device. Releases up to 0.9.0 accept only
+   * these and the original `settings`.
+   */
+  readonly changed?: ProviderSettings | undefined
+  /** Client secrets that were replaced, and that an application without the update still has. */
+  readonly formerSecrets?: readonly string[] | undefined
+}
+
+const FORMER_SECRETS_MAX = 4
 const CONTEXT = "profile"
 
 /**
@@ -137,7 +144,7 @@ export function sealRecord(record: ProfileRecord, sealed: AtRestCipher): Uint8Ar
 }
 
 /**
- * Saves new settings of the same client after the cluster was given them. A profile that joined the
+ * Saves new settings after the cluster was given them. A profile that joined the
  * cluster had none.
  *
  * @param clientSecret null if the secret stays.
@@ -151,35 +158,39 @@ export function saveProviderChange(
   const record = readRecord(storage, sealed)
   if (record === null) return
   const known = record.provider
+  // If the first login is for another client, older releases must not use the earlier endpoints.
   const provider =
-    known === null
+    known === null || !isSameClient(known.settings, changed)
       ? { settings: changed, clientSecret }
-      : { ...known, changed, clientSecret: clientSecret ?? known.clientSecret }
+      : { ...withSecret(known, clientSecret), changed }
   if (isDeepStrictEqual(provider, known)) return
   storage.writeBlob("profile", sealRecord({ ...record, provider }, sealed))
 }
 
-/**
- * Throws if the application names another provider than the profile's. Another client secret is
- * allowed, because applications are updated one by one. The cluster's secret is used.
- *
- * @throws QuorateError `PROVIDER_MISMATCH` naming the field that differs.
- */
-export function assertSameProvider(
-  knownProvider: ProfileRecord["provider"],
-  provider: ProfileRecord["provider"],
-  path: string,
+function withSecret(known: ProfileProvider, clientSecret: string | null): ProfileProvider {
+  if (clientSecret === null || clientSecret === known.clientSecret) return known
+  const earlier = [...(known.formerSecrets ?? []), known.clientSecret].filter((one) => one !== null)
+  return { ...known, clientSecret, formerSecrets: earlier.slice(-FORMER_SECRETS_MAX) }
+}
+
+/** Saves `ProfileRecord.applications`. */
+export function saveApplications(
+  storage: Storage,
+  sealed: AtRestCipher,
+  applications: readonly KnownProvider[],
 ): void {
-  const changed = knownProvider?.changed && { ...knownProvider, settings: knownProvider.changed }
-  const fits = (one: ProfileRecord["provider"]): boolean =>
-    differsOnlyInSecret(one, provider) || firstDifferingProviderField(one, provider) === null
-  if (fits(knownProvider) || (changed !== undefined && fits(changed))) return
-  const field = firstDifferingProviderField(knownProvider, provider) ?? ""
-  throw usageError(
-    "PROVIDER_MISMATCH",
-    `${path} was set up with another ${field}`,
-    "use the same settings, or another `profile`",
-  )
+  const record = readRecord(storage, sealed)
+  if (record !== null) storage.writeBlob("profile", sealRecord({ ...record, applications }, sealed))
+}
+
+/** Returns the endpoints that the profile was set up with, if they belong to this client. */
+export function endpointsOf(
+  { provider }: ProfileRecord,
+  client: ClientIdentity,
+): Endpoints | undefined {
+  return provider !== null && isSameClient(provider.settings, client)
+    ? provider.endpoints
+    : undefined
 }
 
 /** True if the two differ in the client secret and in nothing else. */

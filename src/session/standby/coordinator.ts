@@ -141,6 +141,8 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
     command: C,
     argument: CommandArgument<C>,
   ): Promise<CommandReturnValue<C>> {
+    if (command === "login" && this.#options.store.readBinding()?.id != null)
+      await this.#standby.refuseOwnTokens((argument as CommandArgument<"login">).login)
     if (command === "logout") await this.#standby.endIfAfterLogout()
     try {
       if (command === "revoke")

@@ -3,7 +3,7 @@
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { GrantFinding } from "../../core/oauth/grant-finding.ts"
 import { inferSecondLoginFinding, supersedes } from "../../core/standby/second-login.ts"
-import { isOtherAccount } from "./matching.ts"
+import { isOtherAccount, isOtherClient } from "./matching.ts"
 import type { FindingStore, SavedLogin } from "./types.ts"
 
 /** If the disk is full the finding is lost, which costs no more than a warning. */
@@ -19,6 +19,7 @@ export function compareLoginsAndSaveFinding(
 ): void {
   const span = standby?.history.at(-1)
   if (!shared || !standby || !span || isOtherAccount(shared, standby)) return
+  if (isOtherClient(shared, standby)) return
   const finding = inferSecondLoginFinding({ shared: shared.history, standby: span, isImmediate })
   if (finding !== null) keepFinding(store, finding)
 }

@@ -25,6 +25,8 @@ import {
   isStillBound,
   revokesGrantsSeparately,
   sharedLoginChanged,
+  grantInUse,
+  isOtherClient,
 } from "./matching.ts"
 import type { Binding, SavedLogin, StandbyStore } from "./types.ts"
 
@@ -156,7 +158,7 @@ export class StandbyLogin {
   }
 
   async #check(restoredId: string | null): Promise<void> {
-    const { isEnabled, shared, store } = this.#options
+    const { isEnabled, store } = this.#options
     const id = store.readBinding()?.id ?? null
     if (this.#running?.id !== id) await this.#stop()
     if (id === null) return
@@ -167,8 +169,9 @@ export class StandbyLogin {
     const binding = store.readBinding()
     if (binding?.id !== id) return
     compareLoginsAndSaveFinding(store, { shared: login, standby: own })
-    if (login === null || !isStillBound(binding, login) || (own && isOtherAccount(own, login)))
-      return void (await this.#delete(revokesGrantsSeparately(shared.provider())))
+    const isOther = own && login && (isOtherAccount(own, login) || isOtherClient(own, login))
+    if (login === null || !isStillBound(binding, login) || isOther)
+      return void (await this.#delete(revokesGrantsSeparately(own?.provider.settings ?? null)))
     this.#follow(binding, login)
     if (!isEnabled || this.#isClosed) return
     const coordinator = this.#running?.coordinator ?? (await this.#run(id))
@@ -263,7 +266,9 @@ export class StandbyLogin {
       const shared = await this.#savedLogin()
       if (shared.epoch !== template.epoch || shared.member !== template.member)
         throw sharedLoginChanged()
-      if (shared.isLoggedOut !== template.isLoggedOut) throw sharedLoginChanged()
+      if (shared.isLoggedOut !== template.isLoggedOut || isOtherClient(shared, template))
+        throw sharedLoginChanged()
+      if (login.isOwn !== true && (await this.#isImported(login, [template, shared]))) return
       const serverMs = clock.wallMs() + (login.clockOffsetMs ?? 0)
       if (login.tokens.refreshToken === shared.refreshToken)
         keepFinding(store, { type: "single", atMs: serverMs })
@@ -288,6 +293,34 @@ export class StandbyLogin {
         await store.delete(earlier, { revoke: revokesGrantsSeparately(shared.provider.settings) })
       await this.#run(id)
     })
+  }
+
+  /**
+   * True if the standby login came from these tokens. An application may give them at each start,
+   * and by then their refresh token is spent.
+   *
+   * @throws QuorateError `USAGE` if they are the shared login's; `LOGIN_REQUIRED`.
+   */
+  async #isImported({ tokens }: LoginTokens, shared: readonly SavedLogin[]): Promise<boolean> {
+    if (shared.some(({ hasHeld }) => hasHeld(tokens))) throw grantInUse("shared")
+    const own = await this.#read()
+    if (own?.hasHeld(tokens) !== true) return false
+    if (!own.isRejected) return true
+    const message = "the standby login that came from these tokens is no longer valid"
+    throw loginError("LOGIN_REQUIRED", message, "pass the tokens of a new authorization")
+  }
+
+  /** @throws QuorateError `USAGE` if a shared login would get the standby login's grant. */
+  async refuseOwnTokens({ isOwn, tokens }: LoginTokens): Promise<void> {
+    if (isOwn === true) return
+    const own = await this.#read().catch(() => null)
+    if (own?.hasHeld(tokens) === true) throw grantInUse("standby")
+  }
+
+  async #read(): Promise<SavedLogin | null> {
+    const { store } = this.#options
+    const id = store.readBinding()?.id
+    return id == null ? null : store.readStandbyLogin(id)
   }
 
   async #newProfile(login: LoginTokens, shared: SavedLogin): Promise<string> {
@@ -369,6 +402,9 @@ function isRestored({ cause, copied, restoredFrom }: ClusterStatus): boolean {
 
 /** Gives the standby login the cluster's settings. Does nothing if it has them already. */
 function configure(standby: Coordinator, { provider }: SavedLogin): Promise<void> {
+  // These aren't in any log. A primary process of an older release does without them.
+  if ((provider.format ?? provider.endpoints) !== undefined)
+    standby.run("introduce", { provider: { ...provider, isPolicyOpen: true } }).catch(() => {})
   return standby.run("configure", {
     settings: provider.settings,
     clientSecret: provider.clientSecret,

@@ -1,21 +1,23 @@
 /** Keeps a standby login interchangeable with the shared login: same account, same access. */
 
-import { type QuorateError, refusedError, retryableError } from "../../core/base/errors.ts"
+import {
+  type QuorateError,
+  refusedError,
+  retryableError,
+  usageError,
+} from "../../core/base/errors.ts"
 import { unverifiedJwtClaims } from "../../core/oauth/answers/lifetime.ts"
 import { accessParameters } from "../../core/oauth/login-request.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
+import { scopesIn } from "../../core/oauth/scopes.ts"
 import { keyOfTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings, TokenResponse } from "../../core/oauth/types.ts"
+import { isSameClient } from "../../core/oauth/provider.ts"
 import type { Binding, SavedLogin } from "./types.ts"
 
 /** These scopes ask for an ID token or a refresh token. Many servers omit them in a response. */
 const PROTOCOL_SCOPES: ReadonlySet<string> = new Set(["openid", "offline_access", "offline"])
-
-/** Some servers, such as GitHub, separate scopes with commas. */
-function scopesIn(scope: string | null): readonly string[] {
-  return scope?.split(/[ ,]+/).filter((name) => name !== "") ?? []
-}
 
 function apiScopesIn(scope: string | null): readonly string[] {
   return scopesIn(scope).filter((name) => !PROTOCOL_SCOPES.has(name))
@@ -56,6 +58,10 @@ export function isOtherAccount(
   { subject: other }: Pick<SavedLogin, "subject">,
 ): boolean {
   return one !== null && other !== null && one !== other
+}
+
+export function isOtherClient(one: SavedLogin, other: SavedLogin): boolean {
+  return !isSameClient(one.provider.settings, other.provider.settings)
 }
 
 /** Returns a text that is equal for interchangeable logins, or null if the subject is unknown. */
@@ -112,6 +118,12 @@ export function assertSecondLoginAllowed(known: KnownServer | null): void {
 export function sharedLoginChanged(): QuorateError {
   const message = "the shared login changed while the standby login was being created"
   return retryableError("LOGIN_FAILED", message, "log in again")
+}
+
+/** Two logins that refresh the same grant would replay each other's tokens. */
+export function grantInUse(by: "shared" | "standby"): QuorateError {
+  const message = `these tokens have belonged to the ${by} login, and using them twice would revoke it`
+  return usageError("USAGE", message, "pass the tokens of a new authorization")
 }
 
 /** @throws QuorateError `LOGIN_FAILED` if these tokens can't stand in for the shared login. */

@@ -109,7 +109,8 @@ export class Observer {
   }
 
   #verdict({ members }: ClusterStatus): StandbyAssessment {
-    const settings = this.#options.shared.provider()
+    const { shared } = this.#options
+    const settings = shared.token()?.client ?? shared.provider()
     const devices = members.filter(({ capability }) => capability === "full").length
     return assessStandbyRisk(
       settings && serverOfSettings(settings),
@@ -125,7 +126,8 @@ export class Observer {
     const hasStandby =
       ["ready", "active"].includes(status.standby ?? "") || this.#parts.standby.isOpening(status)
     // At such a server every device refreshes the shared login by itself.
-    const isMultiUse = shared.provider()?.replayPolicy.type === "multi-use"
+    const isMultiUse =
+      shared.token()?.client === undefined && shared.provider()?.replayPolicy.type === "multi-use"
     const lacksFallback = isEnabled && hasLogin && !hasStandby && !isMultiUse
     const { precautions } = advise({ ...status, ...verdict }, { lacksFallback })
     const advised = precautions.find((one) => "allowsStandby" in one)

@@ -7,6 +7,7 @@ import { join } from "node:path"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import type { KnownProvider } from "../../core/oauth/provider.ts"
 import { nodeCrypto } from "../../io/crypto/node-crypto.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import {
@@ -17,8 +18,8 @@ import {
 import { revoke } from "../../io/oauth/revoke.ts"
 import { sqliteStorage, sqliteView } from "../../io/storage/sqlite.ts"
 import { readFirstLog } from "../profile/first-log.ts"
-import type { KnownProvider } from "../profile/inspect.ts"
 import { openProfile, savedProfile } from "../profile/profile.ts"
+import { endpointsOf } from "../profile/settings.ts"
 import { isStandbyId, STANDBY_FOLDER, StandbyFiles, standbyProfile } from "./files.ts"
 import { readSavedLoginRequest } from "./login-notes.ts"
 import { readSavedLogin } from "./saved-login.ts"
@@ -45,9 +46,10 @@ export async function readLoginOf(
     identity,
     crypto: nodeCrypto,
     clock: systemClock,
+    applications: record.applications,
   })
-  const endpoints = record.provider?.endpoints
   if (login === null) return null
+  const endpoints = login.provider.endpoints ?? endpointsOf(record, login.provider.settings)
   const { clusterId } = founders
   const request = login.request ?? readSavedLoginRequest({ storage, key, clusterId }, login.epoch)
   return { ...login, request, provider: { ...login.provider, endpoints } }

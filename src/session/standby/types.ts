@@ -4,13 +4,13 @@
  * cluster of one member. These types describe what is stored about it, and how it is reached.
  */
 
-import type { RefreshParameters } from "../../core/oauth/types.ts"
+import type { RefreshParameters, TokenResponse } from "../../core/oauth/types.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { Epoch, Generation, MemberId } from "../../core/refresh/types.ts"
 import type { LoginSpan } from "../../core/standby/login-history.ts"
 import type { GrantFinding } from "../../core/oauth/grant-finding.ts"
-import type { KnownProvider } from "../profile/inspect.ts"
+import type { KnownProvider } from "../../core/oauth/provider.ts"
 
 /** Ties the standby login to the shared login. Stored, so the field names must not change. */
 export interface Binding {
@@ -72,6 +72,8 @@ export interface SavedLogin extends Pick<LoginTokens, "request" | "target" | "ta
   /** The audiences of the access token. Empty if it isn't a JWT. */
   readonly audiences: readonly string[]
   readonly refreshToken: string
+  /** True if one of these tokens is known to have belonged to this login, or to an earlier one. */
+  readonly hasHeld: (tokens: Pick<TokenResponse, "accessToken" | "refreshToken">) => boolean
   readonly terms: RefreshParameters | null
   readonly provider: KnownProvider
   /** True if the server has rejected the refresh token permanently. */
@@ -102,7 +104,8 @@ export interface StandbyStore extends FindingStore {
   watch(changed: () => void): () => void
   /**
    * Returns null if this device can't hold the shared login, because there never was one, or
-   * because the device is not a full member, was removed, or was restored from a backup.
+   * because the device is not a full member, was removed, was restored from a backup, or wasn't
+   * given the login's provider.
    */
   readSharedLogin(): Promise<SavedLogin | null>
   /** Returns null if that standby login no longer exists. */

@@ -21,7 +21,7 @@ export async function verifySharedLogin(
   const [token, settings, before] = [shared.token(), shared.provider(), shared.status()]
   const id = store.readBinding()?.id
   if (id == null || token === null || settings === null || before.members.length < 2) return
-  const { refreshWindowSeconds, secondLogin } = serverOfSettings(settings) ?? {}
+  const { refreshWindowSeconds, secondLogin } = serverOfSettings(token.client ?? settings) ?? {}
   const isKnown = secondLogin === "independent" || store.readFinding()?.type === "coexist"
   if (isKnown || refreshWindowSeconds !== undefined) return
   if (!before.quorum || before.stage === "relogin") return

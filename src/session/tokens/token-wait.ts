@@ -18,6 +18,7 @@ import {
   shouldFailFast,
 } from "../../core/status/fail-fast.ts"
 import { isOlder, type TokenVersion } from "../../core/refresh/types.ts"
+import { appOutdatedError } from "../../core/base/errors.ts"
 import {
   attemptFailed,
   errorThatEndsWait,
@@ -125,6 +126,7 @@ export class TokenWait {
 
   #check(status: ClusterStatus): void {
     if (needsLoginFirst(status)) return this.fail(loginRequired(status))
+    if (status.cause === "app_outdated") return this.fail(appOutdatedError())
     const best = this.#options.best()
     if (best !== null) return this.#succeed(best)
     // The standby login brings the token, whatever has ended the shared login.

@@ -12,6 +12,7 @@ import {
   type QuorateError,
   assertOptionsObject,
   sessionClosed,
+  appOutdatedError,
 } from "../../core/base/errors.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import {
@@ -211,7 +212,7 @@ export class TokenSession {
     this.#feed.checkTarget(target)
     const { coordinator } = this.#parts
     // This call can't wait, but the next one then finds a login that was made elsewhere.
-    if (needsLoginFirst(coordinator.status())) void coordinator.catchUp()
+    if (mayFailFromOldState(coordinator.status())) void coordinator.catchUp()
     this.#throwIfRefreshCannotHelp()
     this.#feed.demand(token, { target })
     throw new PendingRefreshError()
@@ -289,6 +290,7 @@ export class TokenSession {
     const status = coordinator.status()
     if (status.members.some((one) => one.self && one.capability === "witness"))
       throw witnessHasNoTokens()
+    if (status.cause === "app_outdated") throw appOutdatedError()
     // After a recovery the old refresh token isn't sent any more, but the access token still works.
     if (force && status.cause === "login_awaited") throw loginRequired(status)
     if (!needsLoginFirst(status)) return
@@ -304,6 +306,8 @@ export class TokenSession {
 function mayFailFromOldState(status: ClusterStatus): boolean {
   const { cause, storageWitness } = status
   return (
-    needsLoginFirst(status) || (storageWitness !== undefined && permanentFailureOf(cause) !== null)
+    needsLoginFirst(status) ||
+    cause === "app_outdated" ||
+    (storageWitness !== undefined && permanentFailureOf(cause) !== null)
   )
 }

@@ -55,6 +55,10 @@ const survivors = [{ id: "m.1", term: 3, index: 40, epoch: 1, generation: 2 }]
 
 export const EXAMPLES: Examples = {
   configure: { argument: { settings, clientSecret: "s" }, answer: undefined },
+  introduce: {
+    argument: { provider: { settings, clientSecret: null, format: { encoding: "json" } } },
+    answer: undefined,
+  },
   login: { argument: { login: { tokens, issuedAtMs: 5, after: 3 } }, answer: token },
   logout: {
     argument: { heir: { file: "/home/ada/rclone.conf", at: "/box/token", standIn: "s" } },

@@ -13,11 +13,11 @@ import type {
   Exchange,
   ProviderSettings,
 } from "../../../src/core/oauth/types.ts"
+import { certainReplayPolicy } from "../../../src/core/oauth/provider.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { browserLogin } from "../../../src/io/oauth/login/browser.ts"
 import { resolveLoginServer } from "../../../src/io/oauth/login/login.ts"
 import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
-import { certainReplayPolicy } from "../../../src/session/login/provider.ts"
 import { TOKENS } from "../../helpers/mocked-server.ts"
 import { serve } from "../../../packages/adapters/test/api.ts"
 import { refreshOnce, settingsOf } from "./attempts.ts"

@@ -11,7 +11,6 @@ import {
   sealRecord,
 } from "../../../src/session/profile/settings.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
-import { codeOf } from "../calls.ts"
 import { directory, open } from "../profiles.ts"
 
 const provider = { issuer: "http://127.0.0.1:9", clientId: "c" }
@@ -46,12 +45,10 @@ test("a profile that is older than a setting opens for a program that uses the s
   await expect(open({ profile, provider })).resolves.toBeDefined()
 })
 
-test("a profile that is older than a setting is rejected for a program that changes the setting", async () => {
+test("a profile that is older than a setting opens for a program that changes the setting", async () => {
   const profile = await setUpWith(WITHOUT_SCOPE)
 
-  const other = open({ profile, provider: { ...provider, scope: "files" } })
-
-  expect(await codeOf(other)).toBe("PROVIDER_MISMATCH")
+  await expect(open({ profile, provider: { ...provider, scope: "files" } })).resolves.toBeDefined()
 })
 
 test("a setting from a later release is kept by a program that does not know it", async () => {

@@ -128,16 +128,19 @@ test(
   },
 )
 
-test("given tokens never become a standby login", async () => {
-  const as = await server()
-  const { profile, session } = await oneDevice(as)
+test("a standby login of given tokens is refreshed without a quorum", async () => {
+  const { as, desk, laptop } = await twoDevices()
+  const session = await cutOff(desk, laptop)
+  const { scope } = await session.getToken()
+  const tokens = { ...(await as.mint()), scope: scope ?? undefined }
 
-  await expect(session.login({ standby: true, tokens: await as.mint() })).rejects.toMatchObject({
-    code: "USAGE",
-  })
+  for (const _start of [1, 2]) {
+    await session.login({ standby: true, tokens })
+    expect(await isAccepted(as, await session.getToken({ mode: "force" }))).toBe(true)
+  }
 
-  expect(standbyIds(profile)).toEqual([])
-  expect(session.status().epoch).toBe(1)
+  expect(session.status()).toMatchObject({ epoch: 1, standby: "active" })
+  expect(as.counters().tokensSentTwice).toBe(0)
 })
 
 test("a standby login for another account is rejected", async () => {

@@ -71,7 +71,12 @@ const options = (isMany: boolean) =>
     key: z.union([key, z.array(key).min(1).max(8)], {
       error: "must be the key's location, or a list of locations",
     }),
-    provider: provider.optional(),
+    provider: provider
+      .refine(({ replaces }) => replaces === undefined, {
+        path: ["replaces"],
+        message: "is for profiles; log in under another `account`",
+      })
+      .optional(),
     // The default is neither. Another process may have the server's response but no connection to
     // the store. So a process sends again by itself only if its own journals have all requests.
     lastResort: z.literal(["ask", "resend"]).optional(),

@@ -74,6 +74,12 @@ export class RefreshNeeds {
     this.#need = isForFirst ? need : { ...need, isForOther: true }
   }
 
+  /** Called in place of {@link plan} if this member can't meet any need. */
+  clear(at: ClockReadings): void {
+    this.#need = null
+    this.#schedule.next(null, at)
+  }
+
   /** Called when no caller needs a token for another target any more. */
   endForOther(): void {
     if (this.#need?.isForOther === true) this.#need = null

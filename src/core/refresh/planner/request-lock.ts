@@ -179,7 +179,8 @@ export class LockRequests {
     // Offer the refresh lock to the member that asked, or take it here, because both are awake. If
     // neither of the two may hold the lock, offer it to all members that may, because some of them
     // may be asleep. The first one to take it gets it.
-    const nearest = [to, this.#self].find((id) => isFullMember(state, id))
+    const near = this.#parts.options.isUnconfigured?.() === true ? [to] : [to, this.#self]
+    const nearest = near.find((id) => isFullMember(state, id))
     const all = state.members.map(({ id }) => id).filter((id) => isFullMember(state, id))
     const invited = nearest === undefined ? all : [nearest]
     if (invited.length === 0) return

@@ -85,7 +85,11 @@ export class RetryTimes {
       failureMs: after.failures > before.failures ? now : this.#heard.failureMs,
     }
     if (before.pair !== after.pair) this.#holdUntilMs = -Infinity
-    if (after.failures > before.failures) this.#holdUntilMs = this.#pausedUntil(after, openMs, at)
+    // A member that can't read the login fails again and again, and never asks the server.
+    const isOthersFault =
+      after.lastFailure === "prepare_failed" && (before.lock?.holder ?? this.#self) !== this.#self
+    if (after.failures > before.failures && !isOthersFault)
+      this.#holdUntilMs = this.#pausedUntil(after, openMs, at)
   }
 
   /**

@@ -173,6 +173,11 @@ export interface PlannerOptions {
    * Null means at any time. Absent if every server allows it at any time.
    */
   readonly refreshableFromMs?: ((pair: TokenPair) => number | null) | undefined
+  /**
+   * Returns true if this device wasn't given the login's provider. It then starts no refresh.
+   * Absent if every login has the log's.
+   */
+  readonly isUnconfigured?: (() => boolean) | undefined
   /** Returns the state with the replay policy to plan by. */
   readonly planned: (state: ClusterState) => ClusterState
   /**

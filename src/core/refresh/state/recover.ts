@@ -52,8 +52,8 @@ export interface RecoveringMember {
    * because a lost member still has it.
    */
   readonly awaitsLogin?: boolean | undefined
-  /** True if the server tolerates a second use only for the same API, and the login has several. */
-  readonly dependsOnApi?: boolean | undefined
+  /** True if this member takes a second use for harmful, although the log's policy doesn't. */
+  readonly isStricterThanLog?: boolean | undefined
   readonly atMs: number
 }
 
@@ -70,7 +70,7 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
   const isKnown = lock?.holder === self && !isRestored
   // A restored member may have used the refresh token itself.
   const lostMember = others[0]?.id ?? (isRestored ? self : undefined)
-  const isRisky = !isHarmless || survivor.dependsOnApi === true
+  const isRisky = !isHarmless || survivor.isStricterThanLog === true
   const isHeld = survivor.awaitsLogin === true && lock === null && isRisky
   const unknown = inDoubtWithUnknownHistory("left_behind", atMs)
   const doubt = { ...unknown, ...lock?.doubt, sends: unknown.sends }

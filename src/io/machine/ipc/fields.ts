@@ -8,6 +8,7 @@ import { isLoginRequest, type LoginRequest } from "../../../core/oauth/login-req
 import { type ServerFields, serverFieldsIn } from "../../../core/oauth/answers/server-fields.ts"
 import { isJsonObject } from "../../../core/oauth/json.ts"
 import { isClientKey, isSigningKey } from "../../../core/oauth/signing-key.ts"
+import type { Endpoints } from "../../../core/oauth/servers/known-server.ts"
 import type { TokenTarget } from "../../../core/oauth/targets.ts"
 import type {
   ClientKey,
@@ -16,7 +17,11 @@ import type {
   ReplayPolicy,
   SigningKey,
   TokenResponse,
+  ClientIdentity,
+  RequestFormat,
 } from "../../../core/oauth/types.ts"
+import { isClientIdentity, type KnownProvider } from "../../../core/oauth/provider.ts"
+import { isRequestFormat } from "../../../core/oauth/request-format.ts"
 import type { TakeOverPreview } from "../../../core/status/takeover-risk.ts"
 import type {
   DeletedLogin,
@@ -101,10 +106,15 @@ export const tokenTargetCheck: Check<TokenTarget> = shape({
 
 const TARGET_FACTS = { target: maybe(tokenTargetCheck), targets: maybe(listOf(tokenTargetCheck)) }
 
+const clientIdentity = checkFromPredicate<ClientIdentity>(isClientIdentity)
+const requestFormat = checkFromPredicate<RequestFormat>(isRequestFormat)
+
 const checkedRefreshParameters = shape<RefreshParameters>({
   parameters: listOf(parameter),
   dpopKey: maybe(signingKey),
   clientKey: maybe(checkFromPredicate<ClientKey>(isClientKey)),
+  client: maybe(clientIdentity),
+  format: maybe(requestFormat),
   // Leaves out this field, because the member adds it.
   idempotencySecret: () => undefined,
 })
@@ -122,6 +132,7 @@ export const loginTokens: Check<LoginTokens> = shape({
   ...TARGET_FACTS,
   isOwn: maybe(flag),
   request: maybe(checkFromPredicate<LoginRequest>(isLoginRequest)),
+  importedScope: maybe(scopeText),
   after: maybe(count),
 })
 
@@ -145,6 +156,20 @@ export const providerSettingsCheck: Check<ProviderSettings> = shape({
   replayPolicy,
 })
 
+export const knownProvider: Check<KnownProvider> = shape<KnownProvider>({
+  settings: providerSettingsCheck,
+  clientSecret: orNull(longText),
+  isPolicyOpen: maybe(flag),
+  endpoints: maybe(
+    checkFromPredicate<Endpoints>(
+      (value) =>
+        isJsonObject(value) && Object.values(value).every((url) => typeof url === "string"),
+    ),
+  ),
+  format: maybe(requestFormat),
+  replaces: maybe(listOf(clientIdentity)),
+})
+
 const held = maybe(shape<RefreshHoldTimes>({ forLifeMs: finite, onDemandMs: finite }))
 const idToken = orNull(
   shape<CurrentIdToken>({ text: longText, expiresAtMs: finite, endsAtUptimeMs: finite }),
@@ -164,6 +189,9 @@ export const token: Check<CurrentToken> = shape({
   generation: count,
   epoch: count,
   refreshedHere: flag,
+  client: maybe(clientIdentity),
+  isUnconfigured: maybe(flag),
+  requestedScope: maybe(scopeText),
   isOwn: maybe(flag),
   dpopKey: maybe(signingKey),
   // Null if the login has no ID token.

@@ -53,6 +53,7 @@ import { packageVersion } from "../version.ts"
 import {
   attemptEventCheck,
   deletedLogin,
+  knownProvider,
   loginTokens,
   memberEvent,
   newcomer,
@@ -82,7 +83,8 @@ export const PROTOCOL = 5
  * 8. A revocation may include a standby login.
  * 9. The command `witness-storage`.
  * 10. The calls `catch-up` and `confirm`.
- * 11. The command `witness-storage` may ask for a vote.
+ * 11. The command `witness-storage` may ask for a vote. The command `introduce`. Refresh parameters
+ *     may name a client and a request format.
  */
 export const LEVEL = 11
 /**
@@ -266,6 +268,10 @@ function levelNeeded(call: IpcCall): number {
     // An older primary process would ignore the successor, which would then lose the login too.
     if (call.heir !== undefined) return 6
   }
+  // An older primary process would drop these, and send the token to the server in its log.
+  const given =
+    call.type === "login" ? call.login : call.type === "revoke" ? call.standby : undefined
+  if ((given?.terms?.client ?? given?.terms?.format) !== undefined) return 11
   // An older primary process would report success without revoking it.
   if (call.type === "revoke" && call.standby !== undefined) return 8
   // An older primary process would save the URL, and never ask for the vote.
@@ -349,6 +355,7 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
     argument: shape({ settings: providerSettingsCheck, clientSecret: orNull(longText) }),
     answer: null,
   },
+  introduce: { level: 11, argument: shape({ provider: knownProvider }), answer: null },
   login: { level: 0, argument: shape({ login: loginTokens }), answer: "token" },
   logout: {
     level: 0,

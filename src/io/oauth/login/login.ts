@@ -163,18 +163,22 @@ export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OT
 }
 
 /**
- * Returns the same server for a login that has its own keys. The client then authenticates with
- * `clientKey`, and the tokens are bound to `dpopKey`.
+ * Returns the same server for a login with refresh parameters. The client then authenticates with
+ * `clientKey`, the tokens are bound to `dpopKey`, and the requests have the `format`.
  */
-export function withClientAndDpopKeys(
+export function withRefreshParameters(
   at: LoginServer,
   refreshParameters: RefreshParameters | undefined,
 ): LoginServer {
-  const { clientKey, dpopKey } = refreshParameters ?? {}
+  const { clientKey, dpopKey, format } = refreshParameters ?? {}
+  const sender = dpopKey ? createDpopSender(dpopKey) : send
   return {
     ...at,
     ...(clientKey && { authentication: privateKeyJwt(clientKey) }),
-    ...(dpopKey && { request: { ...at.request, [customFetch]: createDpopSender(dpopKey) } }),
+    request: {
+      ...at.request,
+      [customFetch]: (url, options) => sender(url, { ...options, format }),
+    },
   }
 }
 

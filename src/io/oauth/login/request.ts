@@ -14,7 +14,8 @@ import {
 } from "../../../core/oauth/answers/response-fields.ts"
 import { type JsonObject, asObjectOrEmpty, parseBody, parseJson } from "../../../core/oauth/json.ts"
 import { serverNowMs } from "../../../core/oauth/answers/headers.ts"
-import type { SigningKey } from "../../../core/oauth/types.ts"
+import type { SigningKey, RequestFormat } from "../../../core/oauth/types.ts"
+import { formAsJson, formatHeaders } from "../../../core/oauth/request-format.ts"
 import { ProofSigner } from "../proofs.ts"
 import { sendSmallRequest } from "../../http/small-request.ts"
 
@@ -24,7 +25,9 @@ import { sendSmallRequest } from "../../http/small-request.ts"
  */
 const BYTES_MAX = 3_145_728
 
-type Options = CustomFetchOptions<"POST", URLSearchParams>
+type Options = CustomFetchOptions<"POST", URLSearchParams> & {
+  readonly format?: RequestFormat | undefined
+}
 
 /**
  * @param onHeaders called with the server's original headers.
@@ -33,10 +36,14 @@ type Options = CustomFetchOptions<"POST", URLSearchParams>
  */
 export async function send(
   url: string,
-  { body: form, headers: extra, signal }: Options,
+  { body: form, format, headers: extra, signal }: Options,
   onHeaders?: (headers: readonly [string, string][]) => void,
 ): Promise<Response> {
-  const response = await sendSmallRequest(url, extra, signal, { form, bytesMax: BYTES_MAX })
+  // Only requests to the token endpoint have a grant type.
+  const encoding = form.has("grant_type") ? format?.encoding : undefined
+  const content = encoding === "json" ? { json: formAsJson([...form]) } : { form }
+  const sent = formatHeaders(extra, { ...format, encoding })
+  const response = await sendSmallRequest(url, sent, signal, { ...content, bytesMax: BYTES_MAX })
   const { headers, status } = response
   onHeaders?.([...headers])
   const text = decodeResponseText(new Uint8Array(await response.arrayBuffer()))

@@ -8,16 +8,16 @@
  */
 
 import * as z from "zod"
-import { omitUndefined } from "../../../core/base/defined.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import { parseReplayPolicy } from "../../../core/oauth/policy.ts"
-import type { Endpoints } from "../../../core/oauth/servers/known-server.ts"
-import type { ClientAuthentication, ProviderSettings } from "../../../core/oauth/types.ts"
-import { SETTING_DEFAULTS, settingsOf } from "./settings.ts"
+import { CLIENTS_MAX, type KnownProvider } from "../../../core/oauth/provider.ts"
+import type { ClientAuthentication } from "../../../core/oauth/types.ts"
+import { headersProblem } from "../../../core/oauth/request-format.ts"
+import { SETTING_DEFAULTS, providerOf } from "./settings.ts"
 
 /**
- * The authorization server and the client. Required for a new cluster. Afterwards it must match the
- * cluster's settings.
+ * The authorization server and the client. Required for a new cluster. A later version of the
+ * application may change every setting. For another server or client it also needs `replaces`.
  */
 export interface ProviderOptions {
   /**
@@ -49,34 +49,70 @@ export interface ProviderOptions {
    * @defaultValue `client_secret_basic` (RFC 6749 §2.3.1) if there is a secret, otherwise `none`
    */
   readonly clientAuthentication?: ClientAuthentication | undefined
-  /** The scopes to request, separated by spaces. @defaultValue the server's default */
+  /**
+   * The scopes to request, separated by spaces. The status names those that the current login didn't
+   * request, as `missingScope`.
+   *
+   * @defaultValue the server's default
+   */
   readonly scope?: string | undefined
   /**
    * What the server does if a refresh token is used twice: `strict`, `reject`, `multi-use`,
-   * `confirm`, `idempotent` or `grace:SECONDS[:same|:new]`.
+   * `confirm`, `idempotent` or `grace:SECONDS[:same|:new]`. If the cluster has another policy, this
+   * device follows the stricter one.
    *
    * @defaultValue what quorate knows about the server, otherwise `strict`
    */
-  readonly replayPolicy?: string | undefined
+  readonly replayPolicy?: ReplayPolicyText | undefined
+  /**
+   * How requests to the token endpoint are encoded. quorate 0.9.0 and older can't refresh a login
+   * that was made with `json` or with `headers`.
+   *
+   * @defaultValue what the login was made with, otherwise `form` (RFC 6749 §3.2)
+   */
+  readonly encoding?: "form" | "json" | undefined
+  /**
+   * Fixed headers for the requests of logins, refreshes and revocations. They are replicated with
+   * the login, encrypted like its refresh token.
+   *
+   * @defaultValue those that the login was made with
+   */
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  /**
+   * The server and client that earlier versions of the application used, or a list of all of them.
+   * The profile then opens with its devices, and asks for one new login. Devices without the update,
+   * and quorate 0.9.0 and older, can't refresh that login. Not for fleets.
+   */
+  readonly replaces?: ReplacedProvider | readonly ReplacedProvider[] | undefined
 }
+
+/** A replay policy. The other texts are of the form `grace:SECONDS[:same|:new]`. */
+export type ReplayPolicyText =
+  | "strict"
+  | "reject"
+  | "multi-use"
+  | "confirm"
+  | "idempotent"
+  | (string & {})
+
+/** A server and a client, exactly as an earlier version of the application named them. */
+type ReplacedProvider = Pick<ProviderOptions, "issuer" | "tokenEndpoint" | "clientId">
 
 /** The options that can be changed for the whole cluster. Each device has its own endpoints. */
 export type ProviderChange = Partial<
-  Omit<ProviderOptions, "authorizationEndpoint" | "deviceEndpoint" | "revocationEndpoint">
+  Omit<
+    ProviderOptions,
+    | "authorizationEndpoint"
+    | "deviceEndpoint"
+    | "revocationEndpoint"
+    | "encoding"
+    | "headers"
+    | "replaces"
+  >
 >
 
 /** {@link ProviderOptions} with all defaults. */
-export interface ResolvedProviderOptions {
-  readonly settings: ProviderSettings
-  readonly clientSecret: string | null
-  /** True if no replay policy was given. */
-  readonly isPolicyOpen?: boolean
-  /**
-   * The endpoints for logins and logouts on this device. Absent if they come from the server's
-   * metadata.
-   */
-  readonly endpoints?: Endpoints
-}
+export type ResolvedProviderOptions = KnownProvider
 
 const URL_LENGTH_MAX = 2_048
 const DOCUMENT = /\/\.well-known\/(?:openid-configuration|oauth-authorization-server)/
@@ -112,6 +148,23 @@ const replayPolicy = z.string().superRefine((text, context) => {
   if (!policy.ok) context.addIssue(policy.problem)
 })
 
+const headers = z.record(z.string(), z.string()).superRefine((given, context) => {
+  const problem = headersProblem(Object.entries(given))
+  if (problem !== null) context.addIssue(problem)
+})
+
+/** Ignores other settings, so that an application can pass its earlier options unchanged. */
+const replaced = z
+  .object({
+    issuer: url(true).optional(),
+    tokenEndpoint: url(false).optional(),
+    clientId: printable(1_024),
+  })
+  .refine(
+    (one) => (one.issuer ?? one.tokenEndpoint) !== undefined,
+    "needs an issuer or a tokenEndpoint",
+  )
+
 /**
  * Returns the problems of values that are valid by themselves but contradict each other. This also
  * runs if another field is invalid, so that everything is reported at once.
@@ -133,6 +186,9 @@ function contradictions(given: Readonly<Record<string, unknown>>): readonly [str
   if (String(method).startsWith("client_secret_") && clientSecret === undefined) {
     found.push(["clientSecret", "is missing, but provider.clientAuthentication needs it"])
   }
+  const isBasic = clientSecret !== undefined && method !== "client_secret_post"
+  if (isBasic && Object.keys(given["headers"] ?? {}).some((name) => /^authorization$/i.test(name)))
+    found.push(["headers", "authorization carries provider.clientSecret; omit one of the two"])
   return found
 }
 
@@ -156,6 +212,11 @@ export const provider: z.ZodType<ResolvedProviderOptions> = z
       .optional(),
     scope: scope.optional(),
     replayPolicy: replayPolicy.optional(),
+    encoding: z.literal(["form", "json"]).optional(),
+    headers: headers.optional(),
+    replaces: z
+      .preprocess((given) => [given].flat(), z.array(replaced).max(CLIENTS_MAX))
+      .optional(),
   })
   .superRefine(
     (value, context) => {
@@ -167,26 +228,8 @@ export const provider: z.ZodType<ResolvedProviderOptions> = z
   )
   .transform((value) => {
     const policy = parseReplayPolicy(value.replayPolicy ?? "strict")
-    return {
-      settings: settingsOf(value, policy.ok ? policy.value : SETTING_DEFAULTS.replayPolicy),
-      clientSecret: value.clientSecret ?? null,
-      ...(value.replayPolicy === undefined && { isPolicyOpen: true }),
-      ...endpointsIn(value),
-    }
+    return providerOf(value, policy.ok ? policy.value : SETTING_DEFAULTS.replayPolicy)
   })
-
-/** Returns the endpoints that were given, in the form in which a profile stores them. */
-function endpointsIn(
-  options: Partial<ProviderOptions>,
-): Pick<ResolvedProviderOptions, "endpoints"> {
-  const { authorizationEndpoint, deviceEndpoint, revocationEndpoint } = options
-  const endpoints = omitUndefined({
-    authorization: authorizationEndpoint,
-    device: deviceEndpoint,
-    revocation: revocationEndpoint,
-  })
-  return Object.keys(endpoints).length === 0 ? {} : { endpoints }
-}
 
 /**
  * Returns the reasons why a URL can't be used. Tokens need TLS, except on this machine. A URL must

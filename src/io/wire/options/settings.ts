@@ -7,7 +7,14 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import type { ProviderSettings, ReplayPolicy } from "../../../core/oauth/types.ts"
+import type {
+  ProviderSettings,
+  ReplayPolicy,
+  ClientIdentity,
+  RequestFormat,
+} from "../../../core/oauth/types.ts"
+import type { KnownProvider } from "../../../core/oauth/provider.ts"
+import { omitUndefined } from "../../../core/base/defined.ts"
 
 /**
  * These settings have no default. The client ID must be given, and the way of authentication
@@ -22,24 +29,59 @@ export const SETTING_DEFAULTS: Omit<ProviderSettings, WithoutDefault> = {
   replayPolicy: { type: "strict" },
 }
 
-/** The provider options that become settings. */
-interface GivenSettings {
+interface GivenClient {
   readonly issuer?: string | undefined
   readonly tokenEndpoint?: string | undefined
   readonly clientId: string
+}
+
+/** See `ProviderOptions`. */
+interface GivenProvider extends GivenClient {
+  readonly authorizationEndpoint?: string | undefined
+  readonly deviceEndpoint?: string | undefined
+  readonly revocationEndpoint?: string | undefined
   readonly clientSecret?: string | undefined
   readonly clientAuthentication?: ProviderSettings["clientAuthentication"] | undefined
   readonly scope?: string | undefined
+  readonly replayPolicy?: string | undefined
+  readonly encoding?: RequestFormat["encoding"]
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  readonly replaces?: GivenClient | readonly GivenClient[] | undefined
 }
 
-/** Returns the settings that the options choose, with the defaults for those that are missing. */
-export function settingsOf(given: GivenSettings, replayPolicy: ReplayPolicy): ProviderSettings {
-  const { clientAuthentication, clientId, clientSecret, issuer, scope, tokenEndpoint } = given
+/** Returns the provider of the options, with the defaults, in the form in which it is stored. */
+export function providerOf(given: GivenProvider, replayPolicy: ReplayPolicy): KnownProvider {
+  const { authorizationEndpoint: authorization, deviceEndpoint: device, encoding, replaces } = given
+  const headers =
+    given.headers &&
+    Object.entries(given.headers).map(([name, value]) => [name.toLowerCase(), value] as const)
+  return {
+    settings: settingsOf(given, replayPolicy),
+    clientSecret: given.clientSecret ?? null,
+    ...omitUndefined({
+      isPolicyOpen: given.replayPolicy === undefined || undefined,
+      endpoints: unlessEmpty(
+        omitUndefined({ authorization, device, revocation: given.revocationEndpoint }),
+      ),
+      format: unlessEmpty(omitUndefined({ encoding, headers })),
+      replaces: replaces && [replaces].flat().map(clientOf),
+    }),
+  }
+}
+
+function unlessEmpty<T extends object>(fields: T): T | undefined {
+  return Object.keys(fields).length === 0 ? undefined : fields
+}
+
+function clientOf({ clientId, issuer, tokenEndpoint }: GivenClient): ClientIdentity {
+  return { issuer: issuer ?? null, tokenEndpoint: tokenEndpoint ?? null, clientId }
+}
+
+function settingsOf(given: GivenProvider, replayPolicy: ReplayPolicy): ProviderSettings {
+  const { clientAuthentication, clientSecret, scope } = given
   const usual = clientSecret === undefined ? "none" : "client_secret_basic"
   return {
-    issuer: issuer ?? SETTING_DEFAULTS.issuer,
-    tokenEndpoint: tokenEndpoint ?? SETTING_DEFAULTS.tokenEndpoint,
-    clientId,
+    ...clientOf(given),
     clientAuthentication: clientAuthentication ?? usual,
     scope: scope ?? SETTING_DEFAULTS.scope,
     replayPolicy,

@@ -24,6 +24,7 @@ import {
   LOGGED_IN,
   resultOfB,
   MULTI,
+  OWNER_ONLY,
   spendEffect,
   STRICT,
   typesOf,
@@ -342,4 +343,15 @@ describe("a rejected refresh token", () => {
       expect(new Bench(self, of, leader).step({ type: "caught-up" })).toEqual([])
     }
   })
+})
+
+test("a member without the login's provider asks for no lock, sets no timer, and offers the lock to others", () => {
+  const bench = new Bench("a", OWNER_ONLY, "a", { isUnconfigured: () => true })
+
+  expect(bench.demand(true)).toEqual([])
+  expect([bench.planner.nextWakeAt, bench.planner.laterWakeAt]).toEqual([null, null])
+
+  const message = { type: "demand", epoch: 1, generation: 1 } as const
+  const offer = { type: "send", to: "b", message: { ...message, type: "offer" } }
+  expect(bench.step({ type: "message", from: "d", message })).toContainEqual(offer)
 })

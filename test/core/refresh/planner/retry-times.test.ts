@@ -395,3 +395,13 @@ describe("a member that does not know the time after a reboot", () => {
     expect(doubt).toMatchObject({ sinceMs: 1e12 - 7_000, sentAtMs: null })
   })
 })
+
+test("a request that couldn't be prepared delays only the member that has failed", () => {
+  const heldAfter = (holder: string): number | null => {
+    const failed = { ...state(LOGIN), askedAtMs: WALL, failures: 8, lastFailure: "prepare_failed" }
+    return retryTimesAfter([0, state(LOGIN, lock(holder))], [0, failed]).heldUntil(failed, at(0))
+  }
+
+  expect(heldAfter("a")).toBeGreaterThan(0)
+  expect(heldAfter("b")).toBeNull()
+})

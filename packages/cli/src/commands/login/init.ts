@@ -33,7 +33,9 @@ import { withSession } from "../../with-session.ts"
  * There is no option for `clientSecret`, because other users can read a command's arguments. The
  * user types it when `up` asks for it.
  */
-export interface InitOptions extends Partial<ProviderOptions> {
+export interface InitOptions extends Partial<
+  Omit<ProviderOptions, "encoding" | "headers" | "replaces">
+> {
   readonly clientSecretFile?: string
   readonly listen?: readonly string[] | undefined
   readonly key?: string | undefined

@@ -30,5 +30,6 @@ export function withAnyPort(redirectUri: string): string {
  */
 export async function readProfileIssuer({ profile, store }: Context): Promise<string | null> {
   if (store !== undefined) return null
-  return (await readProfileSettings(profile))?.provider?.settings.issuer ?? null
+  const record = await readProfileSettings(profile)
+  return (record?.applications?.at(-1) ?? record?.provider)?.settings.issuer ?? null
 }

@@ -1,0 +1,76 @@
+/** Token requests in JSON and with fixed headers, for servers that depart from RFC 6749 §3.2. */
+
+import { isJsonObject } from "./json.ts"
+import type { Pairs, RefreshParameters, RequestFormat } from "./types.ts"
+
+/** The headers that describe the connection or the body, or differ from request to request. */
+const TAKEN = new Set(
+  `accept-encoding connection content-encoding content-length content-type dpop expect host
+   idempotency-key keep-alive proxy-authorization te trailer transfer-encoding upgrade`.split(
+    /\s+/,
+  ),
+)
+/** The limit for all names and values together, in characters. Each token pair repeats them. */
+const LENGTH_MAX = 4_096
+
+/** Returns what is wrong with the headers, or null. Never quotes a value, which may be a secret. */
+export function headersProblem(headers: Pairs): string | null {
+  if (headers.flat().join("").length > LENGTH_MAX)
+    return `must not have more than ${LENGTH_MAX} characters together`
+  const seen = new Set<string>()
+  for (const [given, value] of headers) {
+    const name = given.toLowerCase()
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(given)) return "a name must be a token (RFC 9110 section 5.1)"
+    if (TAKEN.has(name)) return `${name} is set by the request itself`
+    if (seen.has(name)) return `${name} is given twice`
+    if (!/^[\x20-\x7e]*$/.test(value)) return `${name} must be printable ASCII, without line breaks`
+    seen.add(name)
+  }
+  return null
+}
+
+export function isPairs(value: unknown): value is Pairs {
+  const isPair = (one: unknown): boolean =>
+    Array.isArray(one) && one.length === 2 && one.every((text) => typeof text === "string")
+  return Array.isArray(value) && value.every(isPair)
+}
+
+/** False if it has a field or a value of a later release. */
+export function isRequestFormat(value: unknown): value is RequestFormat {
+  if (!isJsonObject(value)) return false
+  const { encoding = "form", headers = [], ...others } = value
+  const isKnown = (encoding === "form" || encoding === "json") && Object.keys(others).length === 0
+  return isKnown && isPairs(headers) && headersProblem(headers) === null
+}
+
+/** True if every release sends such requests. */
+export function isStandardFormat({ encoding, headers = [] }: RequestFormat = {}): boolean {
+  return encoding !== "json" && headers.length === 0
+}
+
+/** What an application names now counts, because an update may have changed it since the login. */
+export function withFormat(
+  ofLogin: RefreshParameters | null = null,
+  format: RequestFormat | undefined,
+): RefreshParameters | null {
+  if (format === undefined) return ofLogin
+  return { parameters: [], ...ofLogin, format: { ...ofLogin?.format, ...format } }
+}
+
+/** Returns the headers of a request in this format. All names are in lower case. */
+export function formatHeaders(
+  own: Readonly<Record<string, string>>,
+  { encoding, headers = [] }: RequestFormat = {},
+): Record<string, string> {
+  const type = encoding === "json" && { "content-type": "application/json" }
+  return { ...own, ...Object.fromEntries(headers), ...type }
+}
+
+/** Returns a form as a JSON object. A name that occurs more than once gets a list. */
+export function formAsJson(form: Pairs): string {
+  const fields = form.map(([name, value]) => {
+    const values = form.filter(([other]) => other === name).map(([, one]) => one)
+    return [name, values.length > 1 ? values : value]
+  })
+  return JSON.stringify(Object.fromEntries(fields))
+}

@@ -1,0 +1,87 @@
+/**
+ * The providers that applications have given to this device, one for each client. They never enter
+ * the log, so two versions of an application can't overwrite each other's settings on other devices.
+ */
+
+import { isDeepStrictEqual } from "node:util"
+
+import { stricterPolicy } from "../../core/oauth/policy.ts"
+import {
+  findProvider,
+  isSameClient,
+  type KnownProvider,
+  relationTo,
+  withProvider,
+} from "../../core/oauth/provider.ts"
+import type { ClientIdentity, ProviderSettings } from "../../core/oauth/types.ts"
+
+export interface ProviderStore {
+  /** The provider that was given last comes last. */
+  readonly saved: readonly KnownProvider[]
+  /** @throws QuorateError kind `store`. */
+  save(providers: readonly KnownProvider[]): void
+}
+
+export class DeviceProviders {
+  readonly #store: ProviderStore | undefined
+  #saved: readonly KnownProvider[]
+  /** Like the saved ones, but combined with all that were given earlier in this run. */
+  #inUse: readonly KnownProvider[]
+
+  constructor(store?: ProviderStore) {
+    this.#store = store
+    this.#saved = this.#inUse = store?.saved ?? []
+  }
+
+  find(client: ClientIdentity): KnownProvider | undefined {
+    return findProvider(this.#inUse, client)
+  }
+
+  /**
+   * True if this device may send requests for that client. A device that was given no provider
+   * follows the log, but never a login.
+   *
+   * @param agreed the client that the log names.
+   */
+  allows(client: ClientIdentity, agreed: ClientIdentity): boolean {
+    if (!isSameClient(client, agreed)) return this.find(client) !== undefined
+    const all = this.#inUse
+    return all.length === 0 || all.some((one) => relationTo(one, client) !== "unknown")
+  }
+
+  /** True if this device was given no other client. */
+  hasOnly(client: ClientIdentity): boolean {
+    return this.#inUse.every(({ settings }) => isSameClient(settings, client))
+  }
+
+  /** Another process of the profile uses this provider. @throws QuorateError kind `store`. */
+  add(provider: KnownProvider): void {
+    this.#keep(provider, combined(this.find(provider.settings), provider))
+  }
+
+  /** The user has chosen another replay policy on this device. @throws as {@link add} does. */
+  policyChosen({ replayPolicy, ...client }: ProviderSettings): void {
+    const known = this.find(client)
+    if (known === undefined || known.isPolicyOpen === true) return
+    const changed = { ...known, settings: { ...known.settings, replayPolicy } }
+    this.#keep(changed, changed)
+  }
+
+  #keep(toSave: KnownProvider, toUse: KnownProvider): void {
+    this.#inUse = withProvider(this.#inUse, toUse)
+    const saved = withProvider(this.#saved, toSave)
+    if (!isDeepStrictEqual(saved, this.#saved)) this.#store?.save(saved)
+    this.#saved = saved
+  }
+}
+
+/** The earlier application may still be running, so what it relies on stays. */
+function combined(earlier: KnownProvider | undefined, next: KnownProvider): KnownProvider {
+  if (earlier === undefined) return next
+  const named = [earlier, next].filter(({ isPolicyOpen }) => isPolicyOpen !== true)
+  const policies = named.map(({ settings }) => settings.replayPolicy)
+  const isPolicyOpen = policies.length === 0
+  const replayPolicy = isPolicyOpen ? next.settings.replayPolicy : policies.reduce(stricterPolicy)
+  const issuer = next.settings.issuer ?? earlier.settings.issuer
+  return { ...earlier, ...next, isPolicyOpen, settings: { ...next.settings, issuer, replayPolicy } }
+}

@@ -1,0 +1,33 @@
+/** Decides whether an application may open a profile, by the server and the client that it names. */
+
+import { awaitLazyImport } from "../../core/base/late.ts"
+import { type KnownProvider, relationTo } from "../../core/oauth/provider.ts"
+import type { ClientIdentity } from "../../core/oauth/types.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import { providerMismatch } from "../login/provider.ts"
+import type { ProfileRecord } from "./settings.ts"
+
+/**
+ * Accepts every version of the application that has used the profile or its cluster, a version that
+ * replaces one of them, and one that they replace.
+ *
+ * @throws QuorateError `PROVIDER_MISMATCH` naming the setting that differs.
+ */
+export async function assertKnownClient(
+  wanted: KnownProvider,
+  { applications = [], provider }: ProfileRecord,
+  directory: ProfileDirectory,
+  key: AtRestCipher,
+): Promise<void> {
+  const fits = (client: ClientIdentity): boolean => relationTo(wanted, client) !== "unknown"
+  const given = provider === null ? applications : [provider, ...applications]
+  const ofProfile = given.flatMap(({ replaces = [], settings }) => [...replaces, settings])
+  if (ofProfile.some(fits)) return
+  // Without a quorum the member hasn't applied its log yet, so read the disk.
+  const { savedClients } = await awaitLazyImport(import("./inspect.ts"))
+  const all = [...ofProfile, ...savedClients(directory, key)]
+  const newest = all.at(-1)
+  if (newest !== undefined && !all.some(fits))
+    throw providerMismatch(directory.path, newest, wanted.settings)
+}

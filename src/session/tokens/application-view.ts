@@ -1,0 +1,116 @@
+/**
+ * Shows a session the login as its own version of the application has to see it. It gets no token of
+ * another server or client, because it would send that token to its own API.
+ */
+
+import type {
+  ClusterStatus,
+  Coordinator,
+  CoordinatorEvent,
+  CurrentToken,
+} from "../../core/ports/coordinator.ts"
+import { coordinatorOf } from "../coordinator-of.ts"
+import type { SessionProvider } from "../login/session-provider.ts"
+
+export function applicationView(coordinator: Coordinator, provider: SessionProvider): Coordinator {
+  return {
+    ...coordinatorOf(coordinator, coordinator),
+    token() {
+      const token = coordinator.token()
+      return provider.relationOf(token) === "same" ? token : null
+    },
+    status: () => ownStatus(coordinator.status(), coordinator.token(), provider),
+    subscribe: (listener) => subscribe(coordinator, provider, listener),
+    watchStatus(listener) {
+      const stops = [coordinator.watchStatus(listener), provider.changes.subscribe(listener)]
+      return () => stops.forEach((stop) => stop())
+    },
+  }
+}
+
+/** The stage of this view also changes while the member's stays the same, so it adds events. */
+function subscribe(
+  coordinator: Coordinator,
+  provider: SessionProvider,
+  listener: (event: CoordinatorEvent) => void,
+): () => void {
+  let relation = provider.relationOf(coordinator.token())
+  let hadQuorum: boolean | null = null
+  const announce = (status: ClusterStatus): void => {
+    hadQuorum = status.quorum
+    listener({ type: "status", status: ownStatus(status, coordinator.token(), provider) })
+  }
+  const checkQuorum = (): void => {
+    const status = coordinator.status()
+    if (status.quorum !== hadQuorum) announce(status)
+  }
+  const watch = (): (() => void) | null =>
+    relation === "same" ? null : coordinator.watchStatus(checkQuorum)
+  let unwatch = watch()
+  const unsubscribe = coordinator.subscribe((event) => {
+    if (event.type === "status") return announce(event.status)
+    const before = relation
+    if (event.type === "token") relation = provider.relationOf(event.token)
+    if (relation === "same" || event.type === "member") listener(event)
+    else if (before === "same") listener({ type: "token", token: null })
+    if (relation === before) return
+    unwatch?.()
+    unwatch = watch()
+    announce(coordinator.status())
+  })
+  return () => (unwatch?.(), unsubscribe())
+}
+
+function ownStatus(
+  status: ClusterStatus,
+  token: CurrentToken | null,
+  provider: SessionProvider,
+): ClusterStatus {
+  if (token === null || status.cause === "removed") return status
+  const relation = provider.relationOf(token)
+  if (relation === "same") {
+    const missingScope = status.stage === "relogin" ? undefined : provider.missingScope(token)
+    return missingScope === undefined ? status : { ...status, missingScope }
+  }
+  const rest = withoutLogin(status)
+  // An only device applies the rest of its log in a moment.
+  const isStarting = !status.quorum && status.members.length === 1
+  if (relation === "unknown" && !isStarting)
+    return { ...rest, stage: "connecting", cause: "app_outdated" }
+  // Another device may have the new login already, and only a quorum knows.
+  if (status.quorum) return { ...rest, stage: "relogin", cause: "provider_replaced" }
+  const cause = isStarting ? "starting" : "no_quorum"
+  return {
+    ...rest,
+    stage: "connecting",
+    cause: STOPPED.test(status.cause ?? "") ? status.cause : cause,
+  }
+}
+
+/** The causes that keep this device from taking part, whichever login there is. */
+const STOPPED = /^(?:store_|host_|outdated|restored)/
+
+/** These describe a login that this session can't use, or advise what wouldn't help it. */
+const OF_LOGIN: ReadonlySet<string> = new Set<keyof ClusterStatus>([
+  "fallbackAdvice",
+  "ifClosed",
+  "loginEndsAt",
+  "lostScope",
+  "standby",
+  "stopsAt",
+  "takeoverAdvised",
+])
+
+function withoutLogin(status: ClusterStatus): ClusterStatus {
+  const rest = Object.fromEntries(
+    Object.entries(status).filter(([name]) => !OF_LOGIN.has(name)),
+  ) as ClusterStatus
+  return {
+    ...rest,
+    expiresAt: null,
+    nextAttemptAt: null,
+    holder: null,
+    inDoubtSince: null,
+    suspects: [],
+  }
+}

@@ -1,0 +1,75 @@
+import { expect, test } from "vitest"
+
+import { formatReplayPolicy, parseReplayPolicy } from "../../../src/core/oauth/policy.ts"
+import {
+  differingIdentity,
+  isClientIdentity,
+  replayPolicyFor,
+} from "../../../src/core/oauth/provider.ts"
+import { formAsJson, isRequestFormat } from "../../../src/core/oauth/request-format.ts"
+import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
+
+const CLIENT = {
+  issuer: "https://a.example",
+  tokenEndpoint: "https://a.example/token",
+  clientId: "app",
+}
+
+test.each([
+  [{ issuer: null }, null],
+  [{ issuer: "https://b.example" }, "issuer"],
+  [{ tokenEndpoint: null }, "tokenEndpoint"],
+  [{ issuer: null, tokenEndpoint: "https://a.example/v2/token" }, "tokenEndpoint"],
+  [{ clientId: "next" }, "clientId"],
+])("a provider with %o differs in %s", (change, field) => {
+  expect(differingIdentity(CLIENT, { ...CLIENT, ...change })).toBe(field)
+  expect(differingIdentity({ ...CLIENT, ...change }, CLIENT)).toBe(field)
+})
+
+function settingsWith(text: string, clientId = CLIENT.clientId): ProviderSettings {
+  const policy = parseReplayPolicy(text)
+  if (!policy.ok) throw new Error(policy.problem)
+  return {
+    ...CLIENT,
+    clientId,
+    clientAuthentication: "none",
+    scope: null,
+    replayPolicy: policy.value,
+  }
+}
+
+test.each([
+  ["multi-use", null, "multi-use", "strict"],
+  ["multi-use", "multi-use", "multi-use", "multi-use"],
+  ["multi-use", "strict", "strict", "strict"],
+  ["multi-use", "confirm", "confirm", "confirm"],
+  ["multi-use", "idempotent", "strict", "strict"],
+  ["reject", "multi-use", "reject", "strict"],
+  ["strict", "grace:30:same", "strict", "grace:30:same"],
+  ["grace:10:new", "grace:30:same", "grace:10:new", "grace:30:same"],
+  ["grace:30", null, "grace:30:new", "strict"],
+])(
+  "with %s in the log and %s of its own, a device follows %s, and %s for a moved login",
+  (agreed, own, ...expected) => {
+    const policies = ["app", "moved"].map((clientId) => {
+      const settings = settingsWith(own ?? "strict", clientId)
+      const provider = { settings, clientSecret: null, isPolicyOpen: own === null }
+      return formatReplayPolicy(replayPolicyFor(settings, settingsWith(agreed), provider))
+    })
+
+    expect(policies).toEqual(expected)
+  },
+)
+
+test("a client or a format with an addition of a later release is not understood", () => {
+  expect([CLIENT, { ...CLIENT, tenant: "x" }].map(isClientIdentity)).toEqual([true, false])
+  expect(
+    [{ encoding: "json" }, { encoding: "cbor" }, { method: "GET" }].map(isRequestFormat),
+  ).toEqual([true, false, false])
+})
+
+test("a repeated parameter becomes a list in JSON", () => {
+  const form = [...new URLSearchParams("resource=a&scope=x+y&resource=b")]
+
+  expect(JSON.parse(formAsJson(form))).toEqual({ resource: ["a", "b"], scope: "x y" })
+})
