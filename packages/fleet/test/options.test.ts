@@ -24,6 +24,14 @@ test.each<[unknown, RegExp]>([
   [{ cluster: { ...STORE, prefix: "A b" }, key: "env:K" }, /cluster\.prefix/],
   [{ cluster: { ...STORE, listen: "postgres://x" }, key: "env:K" }, /cluster\.listen/],
   [{ cluster: STORE, key: "env:K", profile: "/p" }, /unknown: "profile"/],
+  [
+    {
+      cluster: STORE,
+      key: "env:K",
+      provider: { issuer: "http://127.0.0.1:1", clientId: "c", replaces: [] },
+    },
+    /provider\.replaces/,
+  ],
   [{ cluster: STORE, key: KEY.toString("base64") }, /env:NAME/],
   [{ cluster: { redis: "http://127.0.0.1:1" }, key: "env:K" }, /redis/],
 ])("a session in a store rejects wrong options: %j", async (options, said) => {

@@ -217,7 +217,7 @@ async function logInAs(
   const { account = null, key, openBrowser, parameters, url, way } = options
   const { api, endpoints, issuer, server } = found
   // A profile that was used before knows its provider, with the client's secret. The same provider
-  // without the secret would be rejected as another one.
+  // without the secret would count as a public client.
   const isComplete = folder.record()?.profile === profile && clientSecret === undefined
   const provider = { clientAuthentication, clientId, clientSecret, issuer, ...endpoints }
   const session = await openSession({

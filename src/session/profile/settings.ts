@@ -169,6 +169,8 @@ export function saveProviderChange(
 
 function withSecret(known: ProfileProvider, clientSecret: string | null): ProfileProvider {
   if (clientSecret === null || clientSecret === known.clientSecret) return known
+  // An old version may offer its secret after a fault of the server. The newer one stays usable.
+  if (known.formerSecrets?.includes(clientSecret) === true) return { ...known, clientSecret }
   const earlier = [...(known.formerSecrets ?? []), known.clientSecret].filter((one) => one !== null)
   return { ...known, clientSecret, formerSecrets: earlier.slice(-FORMER_SECRETS_MAX) }
 }

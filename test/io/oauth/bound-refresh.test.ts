@@ -115,3 +115,12 @@ test.each([null, {}, { ...KEY, d: undefined }, { ...KEY, crv: "P-384" }, { ...KE
     expect(() => checkSigningKey(key)).toThrow("not a private key for ES256")
   },
 )
+
+test("the request for a nonce has the login's format", async () => {
+  const server = await mockedServer(() => refused("use_dpop_nonce", "n1"))
+  const endpoint = tokenEndpoint({ settings: settingsOf(server), clientSecret: null })
+
+  await endpoint.prepare(REAL, { parameters: [], dpopKey: KEY, format: { encoding: "json" } })
+
+  expect(JSON.parse(server.asked[0]!.body)).toMatchObject({ grant_type: "refresh_token" })
+})

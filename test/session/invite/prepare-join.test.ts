@@ -78,7 +78,7 @@ test("a profile that was set up before keeps its keys while it joins, because a 
   expect((await open({ profile })).status().members).toHaveLength(1)
 })
 
-test("a joined profile opens with the cluster's settings, and rejects different ones", async () => {
+test("a joined profile opens for the cluster's client, and for no other", async () => {
   const as = await server()
   const provider = { issuer: as.issuer, clientId: as.clientId }
   const first = await loggedIn(as)
@@ -93,9 +93,7 @@ test("a joined profile opens with the cluster's settings, and rejects different 
         ),
       ),
     )
-  const refusals = [/another clientId/, /another replayPolicy/].map((one) =>
-    expect.stringMatching(one),
-  )
+  const refusals = [/another clientId/, /^opened$/].map((one) => expect.stringMatching(one))
 
   // First another session of the profile is its primary process. Then the process is the primary
   // process itself, and nobody has told it the settings since it started.

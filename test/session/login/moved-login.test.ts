@@ -222,3 +222,16 @@ test("a device that joins without a provider uses a moved login once it is given
 
   expect(await refreshed(joined)).toBe("of-b-at2")
 })
+
+test("a response that arrives after the logout is revoked at the server that it came from", async () => {
+  const { b, updated } = await afterUpdate()
+  const [arrived, released] = [Promise.withResolvers<void>(), Promise.withResolvers<false>()]
+  b.rejects = ({ path }) => path === "/token" && (arrived.resolve(), released.promise)
+  refreshed(updated).catch(() => {})
+  await arrived.promise
+
+  await updated.logout({ revoke: true })
+  released.resolve(false)
+
+  await expect.poll(() => b.revoked).toContain("of-b-rt2")
+})

@@ -87,6 +87,23 @@ test("logins and logouts use the update's endpoints and secret, also beside the 
   expect(as.asked.at(-1)?.path).toBe("/v2/revoke")
 })
 
+test("a login uses the newer client secret, whichever version makes it", async () => {
+  const { as, desk, session, v1 } = await loggedIn()
+  await session.setProvider({ clientSecret: "of-a-next" })
+
+  const old = await desk.start(v1)
+  await inBrowser(old)
+  await old.setProvider(v1)
+  await inBrowser(await desk.start({ ...v1, clientSecret: "of-a-next" }))
+
+  expect(
+    as
+      .tokenRequests()
+      .slice(1)
+      .map((form) => form.get("client_secret")),
+  ).toEqual(["of-a-next", "of-a-next"])
+})
+
 const PUBLIC = { clientSecret: undefined, clientAuthentication: undefined }
 
 test.each([
