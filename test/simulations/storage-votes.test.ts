@@ -211,3 +211,13 @@ test.for([0, 1_000, 2_000, 3_000, 4_000])(
     expect(await failuresAlone(apart, [apart.laptop, apart.desk])).toEqual([])
   },
 )
+
+test("a release that can't count the votes isn't admitted", async () => {
+  const apart = await optedIn(3)
+  await apart.open(apart.desk)
+  const newcomer = { ...apart.home.world.arrive().newcomer, level: 2 }
+  await expect(apart.run(apart.desk, "admit", { newcomer })).rejects.toMatchObject({
+    code: "UPDATE_NEEDED",
+    hint: expect.stringContaining("0.10.0"),
+  })
+})

@@ -13,6 +13,12 @@ export function lacksWeightedVotes(release: string | undefined, own: string | un
   return release !== own && /^0\.\d\./.test(release ?? "")
 }
 
+/**
+ * The level with which a program that reads weighted votes asks to join. No log has it: released
+ * inviters reject any new field in the request.
+ */
+export const WEIGHTED_VOTES_LEVEL = 3
+
 /** Any `MemberStatus` fits, and documents these fields. */
 export interface VotingMember {
   readonly role?: "voter" | "learner" | undefined

@@ -7,7 +7,7 @@
 
 import { invariant } from "../../core/base/assert.ts"
 import { refusedError } from "../../core/base/errors.ts"
-import { LEVEL_MAX } from "../../core/refresh/state/levels.ts"
+import { WEIGHTED_VOTES_LEVEL } from "../../core/refresh/votes.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Capability } from "../../core/refresh/types.ts"
 import { endCommitter, hasCommitter } from "../../io/machine/committer-files.ts"
@@ -146,7 +146,7 @@ export async function withNewerFields<Told extends object>(
   newcomer: Told,
   identity: Pick<Identity, "hybridKey">,
 ): Promise<Told & Pick<Newcomer, "hybridKey" | "level">> {
-  return { ...newcomer, level: LEVEL_MAX, hybridKey: await identity.hybridKey() }
+  return { ...newcomer, level: WEIGHTED_VOTES_LEVEL, hybridKey: await identity.hybridKey() }
 }
 
 /** Addresses with port 0 or for all interfaces. No other device can call them. */
