@@ -22,3 +22,14 @@ export async function verifyCompareAndSwap(probe: WitnessStorage): Promise<void>
   expect((await write(null)) === null, "it created an object that already existed")
   expect((await probe.read())?.revision === current, "it didn't return the last write")
 }
+
+/**
+ * Writes an object's own bytes again. A probe doesn't show a lock that a crash has left on this one
+ * object. If the swap is lost, another device has just written it.
+ *
+ * @throws whatever the storage throws.
+ */
+export async function verifyWritable(object: WitnessStorage): Promise<void> {
+  const found = await object.read()
+  if (found !== null) await object.swap(found.revision, found.bytes)
+}

@@ -82,7 +82,11 @@ export function gitStorage(
       }),
     swap: (from, bytes) =>
       withGit(async (git) => {
-        const revision = textOf(await git.local(["fast-import", "--quiet"], commitOf(bytes)))
+        const commit = async (time: number): Promise<string> =>
+          textOf(await git.local(["fast-import", "--quiet", "--force"], commitOf(bytes, time)))
+        const usual = await commit(0)
+        // git would skip the push of the same commit, and so hide that the ref takes no writes.
+        const revision = usual === from ? await commit(1) : usual
         const flags = ["--porcelain", "--no-verify", "--no-signed", "--recurse-submodules=no"]
         const lease = `--force-with-lease=${ref}:${from ?? ""}`
         const pushed = await git.remote(["push", ...flags, lease], `${LOCAL_REF}:${ref}`)
@@ -93,12 +97,12 @@ export function gitStorage(
   }
 }
 
-/** The input of `git fast-import`. The commit names neither the user nor the time. */
-function commitOf(bytes: Uint8Array): Buffer {
+/** The input of `git fast-import`. The commit names neither the user nor the real time. */
+function commitOf(bytes: Uint8Array, time: number): Buffer {
   const head = [
     `commit ${LOCAL_REF}`,
     "mark :1",
-    "committer quorate <quorate@invalid> 0 +0000",
+    `committer quorate <quorate@invalid> ${time} +0000`,
     "data 0",
     `M 100644 inline ${FILE}`,
     `data ${bytes.length}\n`,

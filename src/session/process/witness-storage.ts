@@ -22,6 +22,7 @@ import {
   isBucket,
   withEnvironment,
 } from "../../io/witness-storage/bucket-environment.ts"
+import { verifyWritable } from "../../io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../io/witness-storage/git.ts"
 import { pathWarning, throwIfSynced } from "../../io/witness-storage/local-path.ts"
 import { withRateLimitRetries } from "../../io/witness-storage/rate-limit.ts"
@@ -128,6 +129,9 @@ async function setUp(
       if (isNewUrl) throwIfSynced(url)
       await checkProbe()
       if (isNewUrl && device.hasVotingWitness && (await object.read()) === null) throw elsewhere()
+      // Only the leader writes, so a follower would notice only when it is alone.
+      const { role, storageWitness } = member.status()
+      if (!isNewUrl && role === "follower" && storageWitness === "ok") await verifyWritable(object)
     } finally {
       closing.abort()
     }

@@ -15,7 +15,7 @@ import { join } from "node:path"
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { isWitnessUrl } from "../../../src/io/wire/options/witness-url.ts"
-import { verifyCompareAndSwap } from "../../../src/io/witness-storage/check-swap.ts"
+import { verifyCompareAndSwap, verifyWritable } from "../../../src/io/witness-storage/check-swap.ts"
 import { gitError } from "../../../src/io/witness-storage/git-error.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { runGit } from "../../../src/io/witness-storage/run-git.ts"
@@ -172,6 +172,26 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
       problem: "unavailable",
       detail: expect.stringMatching(/delete .*refs\/quorate\/0{64}\.lock/),
     })
+  })
+
+  test("the check of an object in use keeps its bytes, and finds such a lock", async () => {
+    const path = repository()
+    const storage = gitStorage(path, "object", never)
+    await storage.swap(null, Buffer.from("one"))
+
+    await verifyWritable(storage)
+    expect(String((await storage.read())?.bytes)).toBe("one")
+    await verifyWritable(storage)
+
+    writeFileSync(join(path, "refs/quorate/object.lock"), "")
+    await expect(verifyWritable(storage)).rejects.toMatchObject({ problem: "unavailable" })
+  })
+
+  test.for([
+    ["fatal: write error: No space left on device", "disk_full"],
+    ["remote: fatal: write error: No space left on device", "refused"],
+  ] as const)("%j is the problem %s", ([stderr, problem]) => {
+    expect(gitError({ isOk: false, stderr, stdout: Buffer.alloc(0) }, []).problem).toBe(problem)
   })
 
   test("a failure of this machine isn't blamed on the storage", async () => {
