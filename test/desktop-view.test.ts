@@ -1,19 +1,81 @@
 import { expect, test } from "vitest"
 
-import { viewOf, type ViewInput } from "../examples/desktop/view.ts"
+import { hintFor, type Seen } from "../examples/desktop/slint/demo/guide.ts"
+import { historyAfter } from "../examples/desktop/token-view.ts"
+import { type View, viewOf, type ViewInput } from "../examples/desktop/view.ts"
+import type { ClusterStatus } from "../src/index.ts"
 import { INITIAL_CLUSTER_STATUS } from "../src/io/wire/status-fields.ts"
 
-function bannerAfterLostResponse(takeoverAdvised: boolean) {
-  const doubt = { stage: "connecting", cause: "in_doubt", nextAttemptAt: Date.now() + 600_000 }
-  const status = { ...INITIAL_CLUSTER_STATUS, ...doubt, quorum: true, takeoverAdvised }
-  const input = { status, device: "desk", task: null, question: null, call: null, error: null }
-  return viewOf(input as unknown as ViewInput).banner
+const NAMES = ["Laptop", "Desktop", "Studio"]
+const MEMBER = {
+  role: "voter",
+  capability: "full",
+  connected: true,
+  generation: 7,
+  lastSeen: 1,
+} as const
+const READY: ClusterStatus = {
+  ...INITIAL_CLUSTER_STATUS,
+  stage: "ready",
+  cause: null,
+  quorum: true,
+  generation: 7,
+  expiresAt: 20_000,
+  irreplaceable: [],
+  members: NAMES.map((name) => ({ ...MEMBER, id: name, name, self: name === "Studio" })),
+}
+const IDLE = { task: null, code: null, call: null, error: null }
+
+function view(changes: Partial<ClusterStatus>, question: ViewInput["question"] = null): View {
+  const status = { ...READY, ...changes }
+  const before = historyAfter(null, { ...READY, generation: 6, holder: "Laptop" }, 0)
+  const history = historyAfter(before, status, 0)
+  return viewOf({ ...IDLE, device: "Studio", history, nowMs: 8_000, question, status })
 }
 
-test("the desktop example offers a takeover only when it is advised, and states its risk", () => {
-  expect(bannerAfterLostResponse(false).button.label).toBe("")
-  expect(bannerAfterLostResponse(true)).toMatchObject({
-    text: expect.stringContaining("logs all your devices out"),
-    button: { label: "Take over", action: "takeover" },
+test("the desktop example offers a takeover only while it is advised, and states its risk", () => {
+  const [early, advised] = [false, true].map((takeoverAdvised) =>
+    view(
+      { stage: "connecting", cause: "in_doubt", takeoverAdvised },
+      { task: "take-over", value: "" },
+    ),
+  )
+
+  expect(early).toMatchObject({ banner: { buttons: [{ action: "login" }] }, dialog: { title: "" } })
+  expect(advised).toMatchObject({
+    banner: { buttons: [{ action: "login" }, { action: "ask-take-over" }] },
+    dialog: {
+      text: expect.stringContaining("logs all your devices out"),
+      button: { action: "take-over" },
+    },
   })
+})
+
+test("a window shows its token, and is green only if any device may crash", () => {
+  expect(view({}).token).toMatchObject({
+    tone: "good",
+    title: "Token 7",
+    countdown: "Expires in 12 s",
+    origin: "Refreshed by Laptop",
+  })
+  expect(view({ irreplaceable: ["Laptop"] }).token.tone).toBe("busy")
+})
+
+test.each<[Partial<ClusterStatus>, string, string]>([
+  [{ quorum: false }, "Laptop", "Laptop is gone"],
+  [{}, "Desktop", "Laptop is gone"],
+  [{ holder: "Laptop" }, "Laptop", "Laptop crashed during its refresh"],
+  [{ generation: 8 }, "Laptop", "Laptop crashed during its refresh"],
+  [{ generation: 8 }, "Desktop", "Desktop took over"],
+  [{ quorum: false, stopsAt: 20_000 }, "Laptop", "Reopen Laptop"],
+])("after a crash, with %j and a token of %s, the panel says %j", (changes, refreshedBy, title) => {
+  const status = { ...READY, ...changes }
+  const state = { ...IDLE, refreshedBy, status }
+  const devices = NAMES.map((name): Seen =>
+    name === "Laptop"
+      ? { name, life: "crashed", lastToken: 7, state: null }
+      : { name, life: "running", lastToken: status.generation, state },
+  )
+
+  expect(hintFor(devices).title).toBe(title)
 })

@@ -9,6 +9,7 @@ import {
   openSession,
   type Session,
   type SessionOptions,
+  type StageAction,
   type StageDescription,
 } from "quorate"
 
@@ -19,15 +20,8 @@ export interface AccountOptions {
   readonly openBrowser: (url: string) => unknown
 }
 
-export type Task =
-  | "open"
-  | "login"
-  | "standby"
-  | "invite"
-  | "join"
-  | "remove"
-  | "logout"
-  | "takeover"
+/** The actions of `describeStage`, and the application's own. `vote` needs a storage witness. */
+export type Task = Exclude<StageAction["type"], "vote"> | "open" | "invite" | "logout"
 
 export interface CallResult {
   readonly atMs: number
@@ -65,7 +59,7 @@ export class Account {
     this.#changed = changed
   }
 
-  /** Runs one task at a time. `value` is the code for `join`, and the device's ID for `remove`. */
+  /** Runs one task at a time. `value` is the code for `join`, and the IDs for `remove`. */
   run(task: Task, value = ""): void {
     if (this.state.task !== null) return
     this.#cancel = new AbortController()
@@ -112,8 +106,8 @@ export class Account {
       case "open":
         return null
       case "login":
-      case "standby":
-        return session.login({ standby: task === "standby", openBrowser, signal })
+      case "standby-login":
+        return session.login({ standby: task === "standby-login", openBrowser, signal })
       case "invite": {
         const invitation = await session.invite({ code: true, signal })
         this.#update({ code: invitation.code })
@@ -128,11 +122,16 @@ export class Account {
           throw error
         })
       case "remove":
-        return session.removeMember(value)
+        for (const id of value.split(" ")) await session.removeMember(id)
+        return null
       case "logout":
         return session.logout({ revoke: true })
-      case "takeover":
+      case "take-over":
         return session.takeOver()
+      case "recover":
+        return session.recover()
+      case "retry":
+        return session.getToken({ mode: "force", failFast: true, signal })
     }
   }
 

@@ -3,32 +3,35 @@
  * An empty text or label means that the element is hidden.
  */
 
-import { type ClusterStatus, describeStage, type StageDescription } from "quorate"
+import { type ClusterStatus, describeStage, type StageAction } from "quorate"
 
 import type { AccountState, Task } from "./account.ts"
+import { type TokenHistory, type TokenView, tokenViewOf } from "./token-view.ts"
 
-/** `ask-TASK` opens the dialog that precedes the task. */
-export const ACTIONS = [
+const TASKS = [
   "open",
   "login",
+  "standby-login",
   "invite",
+  "join",
+  "remove",
+  "logout",
+  "take-over",
+  "recover",
+  "retry",
+] as const satisfies readonly Task[]
+
+/** `ask-TASK` opens the dialog that precedes the task. */
+export type Action = Task | `ask-${Task}` | "call" | "cancel"
+export const ACTIONS: readonly Action[] = [
+  ...TASKS.flatMap((task) => [task, `ask-${task}` as const]),
   "call",
   "cancel",
-  "join",
-  "ask-join",
-  "logout",
-  "ask-logout",
-  "remove",
-  "ask-remove",
-  "standby",
-  "ask-standby",
-  "takeover",
-] as const
-export type Action = (typeof ACTIONS)[number]
+]
 export type Tone = "good" | "busy" | "warning" | "bad" | "off"
 
 export interface Question {
-  readonly task: "join" | "logout" | "remove" | "standby"
+  readonly task: Task
   readonly value: string
 }
 
@@ -45,6 +48,12 @@ export interface Card {
   readonly button: Button
 }
 
+export interface Banner extends Omit<Card, "button"> {
+  /** False while all is well. */
+  readonly shown: boolean
+  readonly buttons: readonly Button[]
+}
+
 export interface Dialog extends Card {
   /** A code to enter on another device. */
   readonly code: string
@@ -57,13 +66,13 @@ export interface Dialog extends Card {
 export interface View {
   readonly device: string
   readonly account: string
-  /** `welcome` shows only the banner and `join`. */
+  /** `welcome` shows only the banner. */
   readonly page: "welcome" | "home"
-  readonly banner: Card
-  readonly join: Button
+  readonly banner: Banner
+  readonly token: TokenView
   readonly call: Card
   readonly devices: readonly Card[]
-  readonly standby: Card
+  readonly advice: Card
   readonly dialog: Dialog
 }
 
@@ -71,8 +80,8 @@ export interface ViewInput extends AccountState {
   readonly device: string
   /** The task that the user is being asked about. */
   readonly question: Question | null
-  /** The ID of the device that made the last refresh, if this one saw it. */
-  readonly refreshedBy: string | null
+  readonly history: TokenHistory | null
+  readonly nowMs: number
 }
 
 const button = (label: string, action: Action, value = ""): Button => ({ label, action, value })
@@ -91,67 +100,48 @@ const dialog = (content: Card, cancel: string): Dialog => ({
 })
 
 export function viewOf(input: ViewInput): View {
-  const { device, status } = input
-  const isMember = status !== null && !mayJoin(status)
+  const { device, history, nowMs, status } = input
   return {
     device,
     account: status?.account ?? "",
-    page: isMember && status.cause !== "logged_out" ? "home" : "welcome",
+    page: status?.expiresAt == null || status.cause === "removed" ? "welcome" : "home",
     banner: bannerOf(input),
-    join: status === null || isMember ? NO_BUTTON : button("Join with a code", "ask-join"),
+    token: tokenViewOf(status, history, nowMs),
     call: callOf(input),
-    devices: status?.members.map((member) => deviceOf(member, status, input.refreshedBy)) ?? [],
-    standby: standbyOf(status),
+    devices: status?.members.map((member) => deviceOf(member, status)) ?? [],
+    advice: adviceOf(status),
     dialog: dialogOf(input),
   }
 }
 
-function mayJoin({ cause, members }: ClusterStatus): boolean {
-  return cause === "removed" || (cause === "never_logged_in" && members.length === 1)
-}
+/** The welcome page shows a title even while the stage is silent. */
+const TEXTS = { titles: { ready: "Logged in", retrying: "Starting…" } }
 
-function bannerOf({ status, task }: ViewInput): Card {
+function bannerOf({ status, task }: ViewInput): Banner {
   if (status === null) {
+    const starting = {
+      shown: true,
+      tone: "busy",
+      title: "Starting…",
+      text: "",
+      buttons: [],
+    } as const
+    const buttons = [button("Try again", "open")]
     return task === null
-      ? card("bad", "Your login can't be opened", "", button("Try again", "open"))
-      : card("busy", "Starting…")
+      ? { ...starting, tone: "bad", title: "Your login can't be opened", buttons }
+      : starting
   }
-  const stage = describeStage(status)
-  const text = sentencesOf(stage)
-  const logIn = button("Log in", "login")
-  if (status.cause === "never_logged_in")
-    return card("good", stage.title, "Log in once, and use it on all your devices.", logIn)
-  if (status.cause === "removed")
-    return card("bad", stage.title, "To use it again, join with a new code.")
-  if (status.cause === "logged_out")
-    return card("off", "You are logged out", "Log in here, and your other devices follow.", logIn)
-  if (status.stage === "relogin") return card("bad", stage.title, text, logIn)
-  if (stage.button === "standby-login")
-    return card("warning", stage.title, text, button("Log in on this device", "ask-standby"))
-  if (status.takeoverAdvised === true)
-    return card("warning", stage.title, text, button("Take over", "takeover"))
-  if (!stage.silent || status.stopsAt !== undefined) {
-    const advisesLogin = /\blog in\b/i.test(stage.action ?? "")
-    return card("warning", stage.title, text, advisesLogin ? logIn : NO_BUTTON)
-  }
-  if (status.standby === "active")
-    return card(
-      "busy",
-      "Working on its own",
-      "This device uses its standby login until the shared one is available again.",
-    )
-  const { length } = status.members
-  return card(
-    "good",
-    "Logged in",
-    length > 1 ? `Your ${length} devices share one login.` : "Add a device to share this login.",
-  )
+  const { actions, silent, text, title } = describeStage(status, TEXTS)
+  const shown = !silent || status.stopsAt !== undefined
+  return { shown, tone: "warning", title, text, buttons: actions.flatMap(buttonOf) }
 }
 
-/** `detail` is a lower-case fragment, and `action` is a sentence. */
-function sentencesOf({ action, detail }: StageDescription): string {
-  const reason = detail === null ? null : `${detail.charAt(0).toUpperCase()}${detail.slice(1)}.`
-  return [reason, action].filter((sentence) => sentence !== null).join(" ")
+/** Skips an action that this application doesn't have. */
+function buttonOf({ label, members = [], type, warning }: StageAction): readonly Button[] {
+  const task = TASKS.find((one) => one === type)
+  if (task === undefined) return []
+  const asksFirst = warning !== undefined || task === "join"
+  return [button(label, asksFirst ? `ask-${task}` : task, members.join(" "))]
 }
 
 function callOf({ call }: ViewInput): Card {
@@ -162,34 +152,39 @@ function callOf({ call }: ViewInput): Card {
   const time = new Date(atMs).toLocaleTimeString("en-GB")
   return typeof outcome === "number"
     ? card(outcome < 400 ? "good" : "bad", `HTTP ${outcome}`, `Answered at ${time}`, again)
-    : card("bad", `Failed at ${time}`, sentencesOf({ ...outcome, action: null }), again)
+    : card("bad", `Failed at ${time}`, outcome.text, again)
 }
 
 function deviceOf(
   { connected, id, name, self }: ClusterStatus["members"][number],
   { holder, quorum, standby }: ClusterStatus,
-  refreshedBy: string | null,
 ): Card {
-  const remove = self ? NO_BUTTON : button("Remove", "ask-remove", id)
+  // A removal needs a quorum.
+  const remove = self || !quorum ? NO_BUTTON : button("Remove", "ask-remove", id)
   if (!self && !connected) return card("off", name, "Offline", remove)
   // Without the others, this device can't know who is refreshing the shared login.
   if (holder === id && quorum && standby !== "active")
     return card("busy", name, "Refreshing the login…", remove)
-  const place = self ? "This device" : "Online"
-  return card("good", name, id === refreshedBy ? `${place} · refreshed last` : place, remove)
+  return card("good", name, self ? "This device" : "Online", remove)
 }
 
-function standbyOf(status: ClusterStatus | null): Card {
+function adviceOf(status: ClusterStatus | null): Card {
+  const advice = status === null ? undefined : describeStage(status).advice
+  const [press = NO_BUTTON] = advice?.actions?.flatMap(buttonOf) ?? []
+  if (advice?.button === "standby-login")
+    return card("off", "Standby login", "For when the others are off", {
+      ...press,
+      label: "Set up",
+    })
+  if (advice !== undefined) return card("warning", "Finish the setup", advice.text, press)
   if (status?.standby === "active") return card("busy", "Standby login", "In use")
   if (status?.standby === "ready")
     return card("good", "Standby login", "Ready for when your other devices are off")
-  return status !== null && describeStage(status).advice?.button === "standby-login"
-    ? card("off", "Standby login", "For when the others are off", button("Set up", "ask-standby"))
-    : card("off", "")
+  return card("off", "")
 }
 
 function dialogOf({ code, error, question, status, task }: ViewInput): Dialog {
-  if (error !== null) return dialog(card("bad", error.title, sentencesOf(error)), "Close")
+  if (error !== null) return dialog(card("bad", error.title, error.text), "Close")
   if (code !== null) {
     const text = "On the other device, choose “Join with a code” and enter this one."
     return { ...dialog(card("good", "Add a device", text), "Cancel"), code }
@@ -205,36 +200,36 @@ const IN_BROWSER = dialog(
 )
 const WHILE_RUNNING: Readonly<Record<Exclude<Task, "open">, Dialog>> = {
   login: IN_BROWSER,
-  standby: IN_BROWSER,
+  "standby-login": IN_BROWSER,
   invite: dialog(card("busy", "Creating a code…"), "Cancel"),
   join: dialog(card("busy", "Joining…", "Keep the other device open."), "Cancel"),
   remove: dialog(card("busy", "Removing the device…"), ""),
   logout: dialog(card("busy", "Logging out…"), ""),
-  takeover: dialog(card("busy", "Taking over…"), ""),
+  retry: dialog(card("busy", "Trying again…"), "Cancel"),
+  recover: dialog(card("busy", "Recovering…"), ""),
+  "take-over": dialog(card("busy", "Taking over…"), ""),
 }
 
 function questionOf({ task, value }: Question, status: ClusterStatus): Dialog {
   const ask = (tone: Tone, title: string, text: string, label: string): Dialog =>
     dialog(card(tone, title, text, button(label, task, value)), "Cancel")
-  switch (task) {
-    case "join": {
-      const text = "On a device that is logged in, choose “Add a device” to get a code."
-      return { ...ask("good", "Join with a code", text, "Join"), field: "XXXX-XXXX-XXXX-XXXX" }
-    }
-    case "logout":
-      return ask("bad", "Log out?", "This logs you out on all your devices.", "Log out everywhere")
-    case "remove": {
-      const name = status.members.find(({ id }) => id === value)?.name ?? "this device"
-      return ask("bad", `Remove ${name}?`, "It will no longer share your login.", "Remove device")
-    }
-    case "standby": {
-      const { advice, warning = advice?.warning ?? "" } = describeStage(status)
-      return ask(
-        "warning",
-        "Add a standby login?",
-        `It is a second login that only this device uses. ${warning}`,
-        "Continue",
-      )
-    }
+  if (task === "join") {
+    const text = "On a device that is logged in, choose “Add a device” to get a code."
+    return { ...ask("good", "Join with a code", text, "Join"), field: "XXXX-XXXX-XXXX-XXXX" }
   }
+  if (task === "logout")
+    return ask("bad", "Log out?", "This logs you out on all your devices.", "Log out everywhere")
+  if (task === "remove") {
+    const names = status.members.flatMap(({ id, name }) =>
+      value.split(" ").includes(id) ? [name] : [],
+    )
+    const title = `Remove ${names.join(" and ") || "this device"}?`
+    return ask("bad", title, "It will no longer share your login.", "Remove device")
+  }
+  // The dialog closes if the risk is no longer worth taking.
+  const { actions, advice } = describeStage(status)
+  const offered = [...actions, ...(advice?.actions ?? [])].find(({ type }) => type === task)
+  return offered === undefined
+    ? dialog(card("off", ""), "")
+    : ask("warning", `${offered.label}?`, offered.warning ?? "", "Continue")
 }

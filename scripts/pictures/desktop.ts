@@ -1,5 +1,5 @@
 /**
- * Takes the picture of `npm run desktop`: three paired windows during a refresh. Needs ImageMagick.
+ * Takes the picture of `npm run desktop`: three paired windows after a refresh. Needs ImageMagick.
  */
 
 import { join } from "node:path"
@@ -8,22 +8,20 @@ import { Desktop, PANEL } from "../../cluster/desktop/desktop.ts"
 
 const SCALE = 1.5
 const NAMES = ["Laptop", "Desktop", "Studio"]
-const REFRESHING = /Refreshing the login/
 
 export async function takeDesktop(directory: string): Promise<void> {
   const desktop = new Desktop(SCALE)
   try {
     await desktop.start()
-    await desktop.click(PANEL, "Set up all three for me")
+    await desktop.click(PANEL, "Set up all three")
     await desktop.shows(PANEL, /Crash the device/)
     for (const name of NAMES) {
       await desktop.click(name, "Call the API")
       await desktop.shows(name, /HTTP 200/)
     }
     await desktop.run("xdotool", "mousemove", "0", "0")
-    await desktop.shows(PANEL, /Refreshes at the server: [2-9]/)
-    await desktop.hides("Studio", REFRESHING)
-    await desktop.shows("Studio", REFRESHING)
+    for (const name of NAMES) await desktop.shows(name, /Refreshed by/)
+    await desktop.shows("Studio", /Expires in 1[3-5] s/)
     const screen = join(desktop.home, "screen.png")
     await desktop.run("import", "-window", "root", screen)
     await desktop.run("convert", screen, ...FRAMED, join(directory, "desktop.png"))

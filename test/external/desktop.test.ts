@@ -45,7 +45,7 @@ async function callApi(desktop: Desktop, name: string) {
 test("the windows log in, pair, fail over, fall back, rejoin, remove a device and log out", async () => {
   const desktop = await start()
   await desktop.click("Laptop", "Log in")
-  await desktop.shows("Laptop", /^ada\n[^]*^Logged in$/m)
+  await desktop.shows("Laptop", /^ada\n[^]*^Token \d+$/m)
   await callApi(desktop, "Laptop")
 
   // A mistyped code and a cancelled invitation do no harm.
@@ -61,34 +61,33 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
 
   await pair(desktop, "Laptop", "Desktop")
   await pair(desktop, "Desktop", "Studio")
-  await desktop.shows(PANEL, /Crash the device that refreshed last/)
+  await desktop.shows(PANEL, /Crash the device that refreshes/)
 
   // Failover.
-  const first = await desktop.shows("Studio", /^(\w+)\n.* refreshed last$/m)
+  const first = await desktop.shows("Studio", /^Refreshed by (\w+)$/m)
   const [second = "", last = ""] = NAMES.filter((name) => name !== first)
   await desktop.click(PANEL, "Crash", first)
   await desktop.shows(last, new RegExp(`^${first}\nOffline$`, "m"))
   await callApi(desktop, last)
   await desktop.shows(last, new RegExp(`^(?:${second}|${last})\nRefreshing the login`, "m"))
-  await desktop.shows(last, new RegExp(`^(?:${second}|${last})\n.* refreshed last$`, "m"))
+  await desktop.shows(last, new RegExp(`^Refreshed by (?:${second}|${last})$`, "m"))
 
   // The stages without a quorum, and the fallback.
   await desktop.click(PANEL, "Crash", second)
-  await desktop.shows(last, /^Works until/m)
   await desktop.shows(last, /^Connecting/m)
   await desktop.click(last, "Call the API")
   await desktop.shows(last, /^Failed at .*\nThe request timed out/m)
   await desktop.click(last, "Log in on this device")
   await desktop.shows(last, /Some providers allow only one login/)
   await desktop.click(last, "Continue")
-  await desktop.shows(last, /Working on its own/)
+  await desktop.shows(last, /From this device's standby login/)
   await desktop.hides(last, /^Cancel$/m)
   await callApi(desktop, last)
 
   // The rejoin.
   for (const name of [first, second]) await desktop.click(PANEL, "Reopen", name)
   for (const name of NAMES) {
-    await desktop.shows(name, /Your 3 devices share one login/)
+    await desktop.shows(name, /3 devices share one login/)
     await callApi(desktop, name)
   }
 
@@ -96,7 +95,7 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   await desktop.click(PANEL, "Close", "Studio")
   await desktop.shows(PANEL, /Studio is closed/)
   await desktop.click(PANEL, "Reopen", "Studio")
-  await desktop.shows("Studio", /Your 3 devices share one login/)
+  await desktop.shows("Studio", /3 devices share one login/)
 
   // A removed device can be added again. It can't be removed while it refreshes.
   await desktop.click("Laptop", "Remove", "Studio")
@@ -104,13 +103,13 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   await desktop.hides("Laptop", /Refreshing the login/)
   await desktop.click("Laptop", "Remove device")
   await desktop.shows("Studio", /This device was removed/)
-  await desktop.shows("Desktop", /Your 2 devices share one login/)
+  await desktop.shows("Desktop", /2 devices share one login/)
   await pair(desktop, "Desktop", "Studio")
   await callApi(desktop, "Studio")
 
   await desktop.click("Desktop", "Log out")
   await desktop.click("Desktop", "Log out everywhere")
-  for (const name of NAMES) await desktop.shows(name, /You are logged out/)
+  for (const name of NAMES) await desktop.shows(name, /You logged out/)
 
   expect(await desktop.text(PANEL)).toMatch(/Reused tokens: 0\nRevoked logins: 0/)
   expect(await desktop.endDemo()).toEqual({
@@ -120,21 +119,40 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   expect(readdirSync(desktop.home).filter((name) => name.startsWith("quorate-desktop"))).toEqual([])
 })
 
-test("the panel sets up all three devices, and the last one continues after two are closed", async () => {
+test("two clicks show a failover", async () => {
   const desktop = await start()
 
-  await desktop.click(PANEL, "Set up all three for me")
+  await desktop.click(PANEL, "Set up all three")
+  const crashed = await desktop.shows(PANEL, /^Crash (\w+)$/m)
+  await desktop.click(PANEL, `Crash ${crashed}`)
 
-  for (const name of NAMES) await desktop.shows(name, /Your 3 devices share one login/)
-  expect(await desktop.text(PANEL)).not.toContain("Set up all three for me")
+  const successor = await desktop.shows(PANEL, /^(\w+) took over$/m)
+  expect(successor).not.toBe(crashed)
+  for (const name of NAMES.filter((one) => one !== crashed))
+    await desktop.shows(name, new RegExp(`Expires in \\d+ s\nRefreshed by ${successor}`))
+  expect(await desktop.text(PANEL)).toMatch(/Reused tokens: 0\nRevoked logins: 0/)
+})
 
-  await desktop.shows(PANEL, /Crash the device that refreshed last/)
+test("separate logins are no dead end, and the last device continues after two are closed", async () => {
+  const desktop = await start()
+  for (const name of ["Laptop", "Desktop"]) await desktop.click(name, "Log in")
+  await desktop.shows(PANEL, /These are separate logins/)
+  await desktop.click("Desktop", "Log out")
+  await desktop.click("Desktop", "Log out everywhere")
+  await pair(desktop, "Laptop", "Desktop")
+
+  await desktop.click(PANEL, "Set up all three")
+
+  for (const name of NAMES) await desktop.shows(name, /3 devices share one login/)
+  expect(await desktop.text(PANEL)).not.toContain("Set up all three")
+
+  await desktop.shows(PANEL, /Crash the device that refreshes/)
   for (const name of ["Laptop", "Desktop"]) {
     await desktop.click(PANEL, "Close", name)
     await desktop.shows(PANEL, new RegExp(`${name} is closed`))
   }
   await desktop.shows("Studio", /^Studio\nRefreshing the login/m)
-  await desktop.shows("Studio", /^Logged in$[^]*^Studio\n.* refreshed last$/m)
+  await desktop.shows("Studio", /^Refreshed by Studio$/m)
   await callApi(desktop, "Studio")
 })
 

@@ -89,6 +89,7 @@ test("the page logs in, calls the API, adds and removes a device, and logs out",
   await page.until("!document.querySelector('dialog').open")
   await click("Call the API")
   await shows("HTTP 200")
+  await shows("Token 1")
 
   await click("Add a device")
   await shows("Copy code")
@@ -107,6 +108,6 @@ test("the page logs in, calls the API, adds and removes a device, and logs out",
   await page.until("!document.querySelector('dialog').open")
   await click("Log out")
   await click("Log out everywhere")
-  await shows("You are logged out")
+  await shows("You logged out")
   expect(server.counters().tokensSentTwice).toBe(0)
 })

@@ -23,12 +23,36 @@ function drawCard(element, { button, text, title, tone }) {
   drawButton(find("button", element), button)
 }
 
-/** Keeps the rows, so that none is replaced during a click. */
+/** Keeps the elements, so that none is replaced during a click. */
+function resize(list, length, create) {
+  while (list.children.length > length) list.lastElementChild.remove()
+  while (list.children.length < length) list.append(create())
+}
+
+function drawBanner({ buttons, shown, text, title, tone }, page) {
+  const [banner, list] = [find("#banner"), find("#actions")]
+  banner.hidden = !shown && page === "home"
+  banner.dataset.tone = tone
+  write(find("h2", banner), title)
+  write(find("p", banner), text)
+  resize(list, buttons.length, () => document.createElement("button"))
+  for (const [index, button] of buttons.entries()) drawButton(list.children[index], button)
+  list.firstElementChild?.classList.toggle("primary", buttons[0].action !== "ask-recover")
+}
+
+function drawToken({ countdown, left, origin, text, title, tone }) {
+  const token = find("#token")
+  token.dataset.tone = tone
+  write(find("h2", token), title)
+  write(find("span", token), countdown)
+  write(find("h3", token), origin)
+  write(find("p", token), text)
+  find("progress", token).value = left
+}
+
 function drawDevices(devices) {
   const list = find("#devices")
-  while (list.children.length > devices.length) list.lastElementChild.remove()
-  while (list.children.length < devices.length)
-    list.append(find("template").content.firstElementChild.cloneNode(true))
+  resize(list, devices.length, () => find("template").content.firstElementChild.cloneNode(true))
   for (const [index, device] of devices.entries()) drawCard(list.children[index], device)
 }
 
@@ -41,7 +65,7 @@ function drawDialog({ button, cancel, code, field: placeholder, text, title, ton
   write(find("#cancel"), cancel)
   write(find("#copy"), code === "" ? "" : "Copy code")
   write(find("#confirm"), button.label)
-  find("progress").hidden = tone !== "busy"
+  find("progress", dialog).hidden = tone !== "busy"
   const hidden = code === "" && placeholder === ""
   Object.assign(field, { hidden, placeholder, readOnly: code !== "", value: code })
   find("form").onsubmit = (event) => {
@@ -67,10 +91,10 @@ account.onView((view) => {
   document.body.dataset.page = view.page
   write(find("#device"), view.device)
   write(find("#user"), view.account)
-  drawCard(find("#banner"), view.banner)
-  drawButton(find("#join"), view.join)
+  drawBanner(view.banner, view.page)
+  drawToken(view.token)
   drawCard(find("#call"), view.call)
   drawDevices(view.devices)
-  drawCard(find("#standby"), view.standby)
+  drawCard(find("#advice"), view.advice)
   drawDialog(view.dialog)
 })

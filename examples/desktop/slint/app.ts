@@ -3,6 +3,8 @@
  * A real application has its settings built in, and needs none of the messages to the demo.
  */
 
+import { isDeepStrictEqual } from "node:util"
+
 import { present, type Presenter } from "../presenter.ts"
 import type { View } from "../view.ts"
 import type { FromApp, Settings, ToApp } from "./demo/device.ts"
@@ -11,7 +13,12 @@ import { createWindow } from "./toolkit.ts"
 const { api, name, position, profile, provider } = JSON.parse(process.argv[2] ?? "") as Settings
 const tellDemo = (message: FromApp): void => void process.send?.(message, () => {})
 
-const main = createWindow<{ view: View; act: Presenter["act"] }>("app.slint")
+const main = createWindow<{
+  view: Omit<View, "token">
+  token: View["token"]
+  act: Presenter["act"]
+}>("app.slint")
+let drawn: unknown = null
 const { account, act } = present(
   name,
   {
@@ -26,9 +33,13 @@ const { account, act } = present(
     api,
     openBrowser: (url) => tellDemo({ url }),
   },
-  (view) => {
+  ({ token, ...view }, history) => {
+    main.token = token
+    // The countdown alone must not make a screen reader start again.
+    if (isDeepStrictEqual(drawn, [view, account.state])) return
+    drawn = [view, account.state]
     main.view = view
-    tellDemo({ state: account.state })
+    tellDemo({ state: { ...account.state, refreshedBy: history?.refreshedBy ?? null } })
   },
 )
 main.act = act

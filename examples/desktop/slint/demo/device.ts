@@ -19,7 +19,12 @@ export interface Settings {
   readonly position: { readonly x: number; readonly y: number }
 }
 
-export type FromApp = { readonly url: string } | { readonly state: AccountState }
+export interface AppState extends AccountState {
+  /** The name of the device that brought the token. */
+  readonly refreshedBy: string | null
+}
+
+export type FromApp = { readonly url: string } | { readonly state: AppState }
 
 export interface ToApp {
   readonly task: Task
@@ -29,18 +34,27 @@ export interface ToApp {
 /** Long enough to read that the application waits for the browser. */
 const LOGIN_PAGE_MS = 1_000
 
-export class Device extends EventEmitter<{ change: [AccountState | null] }> {
+export class Device extends EventEmitter<{ change: [AppState | null] }> {
   readonly name: string
   life: "running" | "closing" | "closed" | "crashed" = "closed"
   /** Null while the application isn't running. */
-  state: AccountState | null = null
+  state: AppState | null = null
+  /** The number of the last token that the application had. */
+  lastToken = 0
   readonly #settings: Settings
   #app: ChildProcess | null = null
+  #hadLogin = false
 
   constructor(settings: Settings) {
     super()
     this.name = settings.name
     this.#settings = settings
+  }
+
+  /** True while the application starts for the first time, or waits for its first login. */
+  get isNew(): boolean {
+    const task = this.state?.task ?? "open"
+    return this.life === "running" && task === "open" && !this.#hadLogin
   }
 
   open(): void {
@@ -75,22 +89,26 @@ export class Device extends EventEmitter<{ change: [AccountState | null] }> {
   /**
    * Starts a task as its button does. @returns the state after it, or null if the application ends.
    */
-  run(task: Task, value = ""): Promise<AccountState | null> {
+  async run(task: Task, value = ""): Promise<AppState | null> {
+    if (this.state?.task !== null) await this.until((state) => state.task === null)
     this.#app?.send({ task, value } satisfies ToApp, () => {})
     let hasBegun = false
     return this.until((state) => (hasBegun ||= state.task === task) && state.task === null)
   }
 
   /** @returns the next state for which this holds, or null if the application ends first. */
-  async until(holds: (state: AccountState) => boolean): Promise<AccountState | null> {
-    for await (const [state] of on(this, "change") as AsyncIterable<[AccountState | null]>)
+  async until(holds: (state: AppState) => boolean): Promise<AppState | null> {
+    if (this.#app === null) return null
+    for await (const [state] of on(this, "change") as AsyncIterable<[AppState | null]>)
       if (state === null || holds(state)) return state
     return null
   }
 
-  #become(life: Device["life"], state: AccountState | null): void {
+  #become(life: Device["life"], state: AppState | null): void {
     this.life = life
     this.state = state
+    this.lastToken = state?.status?.generation ?? this.lastToken
+    this.#hadLogin ||= this.lastToken > 0
     this.emit("change", state)
   }
 }
