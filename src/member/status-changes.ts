@@ -11,7 +11,7 @@ import {
   type StageView,
 } from "../core/status/status.ts"
 import type { Stage } from "../core/status/stage.ts"
-import { WaitTimer } from "../core/status/wait.ts"
+import { SILENT_MS, WaitTimer } from "../core/status/wait.ts"
 import { WaitingCallers } from "./login/waiting-callers.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Demand, LockNumber } from "../core/refresh/types.ts"
@@ -134,7 +134,8 @@ export class StatusChanges {
     const { callerWait, state, wallMs } = view
     const isNewLogin = view.wasEnded === true && state.epoch !== this.#epoch
     this.#epoch = state.epoch
-    const waits = isWaiting(view, this.#wait.isRunning || !this.#callers.isEmpty)
+    const isShown = this.#wait.isRunning && this.#wait.run() >= SILENT_MS
+    const waits = isWaiting(view, isShown || !this.#callers.isEmpty)
     if (isNewLogin || !waits) this.#wait.stop()
     return waits ? Math.max(this.#wait.run(), wallMs - (callerWait?.sinceMs ?? wallMs)) : null
   }

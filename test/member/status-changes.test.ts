@@ -70,15 +70,14 @@ test("listeners are notified when the token ends and when a wait has become too 
 test("an attempt that takes too long is reported, counted from the start of the wait", () => {
   const { scheduler, see, told } = setting(-60_000, state(LOGIN))
   see({ needsRefresh: true, quorum: false })
-  scheduler.runFor(3_000)
+  scheduler.runFor(6_000)
   see({ state: state(LOGIN, lock()), quorum: true })
 
   scheduler.runFor(20_000)
 
   expect(told).toEqual([
     "0 connecting no_quorum",
-    "3000 refreshing -",
-    "5250 connecting token_pending",
+    "6250 connecting token_pending",
     "14250 connecting slow_answer",
   ])
 })
@@ -136,6 +135,8 @@ test("an unchanged status is reported once, and sets no timer if only an event c
 test("a slow refresh that no caller waits for stays silent", () => {
   const { scheduler, see, told } = setting(-60_000, state(LOGIN, lock()))
   see({ needsRefresh: true })
+  see({ quorum: false })
+  see({ quorum: true })
   scheduler.runFor(10_000)
 
   expect(told).toEqual(["0 refreshing -"])

@@ -159,7 +159,7 @@ export function loginExpiresSoon(
 /**
  * True if callers have no usable token and one is wanted, or if no token will follow this one.
  *
- * @param isAwaited true if a caller has asked for a token, or if the wait has begun before.
+ * @param isAwaited true if a caller has asked for a token, or if the user already sees the wait.
  */
 export function isWaiting(view: StageView, isAwaited: boolean): boolean {
   const { callerWait, state, wallMs } = view

@@ -6,7 +6,6 @@
  * {@link statusAfter} to whatever its coordinator reports.
  */
 
-import type { Clock } from "../ports/clock.ts"
 import type { StageStatus } from "./advice-types.ts"
 import { advise } from "./advice.ts"
 import type { Reason } from "./texts.ts"
@@ -73,6 +72,12 @@ export function statusAfter<T extends StageStatus>(status: T, waitedMs: number):
 /** Returns the time until {@link statusAfter} may give another result, in ms. */
 export function untilNextPhaseMs(waitedMs: number): number {
   return ([SILENT_MS, EXPLAIN_MS, LONG_WAIT_MS].find((ms) => ms > waitedMs) ?? Infinity) - waitedMs
+}
+
+/** The monotonic clock, and one that also advances during a sleep. */
+interface Clock {
+  nowMs(): number
+  uptimeMs(): number
 }
 
 /** Measures one wait, whichever causes follow each other in it. */

@@ -2,53 +2,95 @@
 
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
+import { permanentFailureOf } from "../../core/status/fail-fast.ts"
+import type { StageCause } from "../../core/status/stage.ts"
 import {
   EXPLAIN_MS,
   isInTrouble,
   mayPassByItself,
+  SILENT_MS,
   statusAfter,
   untilNextPhaseMs,
   WaitTimer,
 } from "../../core/status/wait.ts"
+
+/** Each election and each start of a member has one of these causes for a moment. */
+const GAPS: ReadonlySet<StageCause> = new Set(["no_quorum", "starting", "host_lost"])
 
 export class UserStatus {
   /** When time alone changes the last result, on the monotonic clock. */
   changesAtMs: number = Infinity
   readonly #clock: Clock
   readonly #wait: WaitTimer
-  #diskFullUntilMs = -Infinity
+  readonly #gap: WaitTimer
+  #last: ClusterStatus | null = null
+  /** True from a gap until the member has more than an old rejection to report. */
+  #isCatchingUp = false
 
   constructor(clock: Clock) {
     this.#clock = clock
     this.#wait = new WaitTimer(clock)
+    this.#gap = new WaitTimer(clock)
   }
 
   of(reported: ClusterStatus): ClusterStatus {
     this.changesAtMs = Infinity
-    const status = this.#withFullDisk(reported)
-    const { quorum, stage, waitingSince = Infinity } = status
-    const isAtRest = stage === "relogin" ? quorum : stage === "ready" && !isInTrouble(status)
-    if (isAtRest) this.#wait.stop()
-    // No caller may be waiting for the next attempt.
-    if (isAtRest || stage === "retrying") return status
-    // The member knows of callers in other processes, and this session of a missing member.
-    const waitedMs = Math.max(this.#wait.run(), this.#clock.wallMs() - waitingSince)
-    if (!isInTrouble(status)) return status
-    this.changesAtMs = Math.min(this.changesAtMs, this.#clock.nowMs() + untilNextPhaseMs(waitedMs))
-    // A gateway has applied the rule too, but may be gone since.
-    const { waitLength: _, ...facts } = status
-    return statusAfter(facts, waitedMs)
+    this.#last = this.#staged({ ...reported, cause: this.#steadyCause(reported) })
+    return this.#last
   }
 
-  /** A member whose disk is full is opened again and again, and lacks its quorum each time. */
-  #withFullDisk(status: ClusterStatus): ClusterStatus {
-    if (status.cause === "no_quorum" && status.storageWitness === "disk_full")
-      return this.#withFullDisk({ ...status, cause: "store_full" })
-    const nowMs = this.#clock.nowMs()
-    if (status.cause === "store_full") this.#diskFullUntilMs = nowMs + EXPLAIN_MS
-    else if (status.quorum) this.#diskFullUntilMs = -Infinity
-    if (nowMs >= this.#diskFullUntilMs || !mayPassByItself(status)) return status
-    this.changesAtMs = this.#diskFullUntilMs
-    return { ...status, cause: "store_full" }
+  #staged(status: ClusterStatus): ClusterStatus {
+    const { noQuorumSince = -Infinity, quorum, stage, waitingSince = Infinity } = status
+    const isOldRejection = this.#isCatchingUp && this.#retriesRejection(status)
+    this.#isCatchingUp = isOldRejection || GAPS.has(status.cause)
+    if (!isInTrouble(status)) {
+      if (stage === "ready" || this.#last?.stage === "relogin") this.#wait.stop()
+      if (stage === "refreshing") this.#wait.run()
+      return status
+    }
+    const wallMs = this.#clock.wallMs()
+    // The member knows of callers in other processes, and this session of a missing member.
+    const totalMs = Math.max(this.#wait.run(), wallMs - waitingSince)
+    if (stage === "relogin" && quorum) return status
+    // Devices that were there a moment ago aren't lost, however long the wait has been.
+    const waitedMs = Math.min(totalMs, Math.max(wallMs - noQuorumSince, EXPLAIN_MS))
+    this.#changesIn(untilNextPhaseMs(waitedMs))
+    // A gateway has applied the rule too, but may be gone since.
+    const { waitLength: _, ...facts } = status
+    const cause = isOldRejection && waitedMs < EXPLAIN_MS ? "token_pending" : status.cause
+    return statusAfter({ ...facts, cause }, waitedMs)
+  }
+
+  /** A rejection in the log isn't certain any more if the next attempt is due. */
+  #retriesRejection({ cause, holder, inDoubtSince, nextAttemptAt, stage }: ClusterStatus): boolean {
+    // While the request for the lock is on its way, the status has neither a time nor a holder.
+    const isAsking = this.#last?.cause === "token_pending" && this.#last.holder === null
+    const isSoon =
+      nextAttemptAt === null ? isAsking : nextAttemptAt < this.#clock.wallMs() + EXPLAIN_MS
+    const isDue = holder !== null || isSoon
+    return (
+      stage === "connecting" && isDue && inDoubtSince === null && permanentFailureOf(cause) !== null
+    )
+  }
+
+  /** A cause that the user is reading stays during a gap. */
+  #steadyCause(status: ClusterStatus): StageCause {
+    const { cause, stage, storageWitness } = status
+    if (cause === "no_quorum" && storageWitness === "disk_full") return "store_full"
+    if (!GAPS.has(cause)) this.#gap.stop()
+    if (!GAPS.has(cause) || this.#last === null) return cause
+    const { cause: shown, epoch, stage: before, waitLength } = this.#last
+    // A member whose disk is full is opened again and again.
+    const isFull = shown === "store_full"
+    const leftMs = (isFull ? EXPLAIN_MS : SILENT_MS) - this.#gap.run()
+    const isShown = (before === "connecting" || before === "relogin") && waitLength !== "brief"
+    const goesOn = isShown && stage === "connecting" && epoch === status.epoch && !status.quorum
+    if (leftMs <= 0 || !(isFull || goesOn) || !mayPassByItself(status)) return cause
+    this.#changesIn(leftMs)
+    return shown
+  }
+
+  #changesIn(ms: number): void {
+    this.changesAtMs = Math.min(this.changesAtMs, this.#clock.nowMs() + ms)
   }
 }
