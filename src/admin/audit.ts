@@ -26,6 +26,7 @@ import { auditLineBytesToSign, readEntry } from "../member/state/signed-entries.
 import type { AtRestCipher, Crypto } from "../core/ports/crypto.ts"
 import { sqliteView } from "../io/storage/sqlite.ts"
 import { encodeEntry } from "../io/wire/entries.ts"
+import { decodeProposal } from "../io/wire/proposal-name.ts"
 import { foundingMembers } from "../io/wire/members.ts"
 import { readAuditLine } from "../io/wire/signed.ts"
 import { readFirstLog } from "../session/profile/first-log.ts"
@@ -75,7 +76,7 @@ export function auditProfile(directory: ProfileDirectory, atRest: AtRestCipher):
     const signed = readEntry(entry.data, founders.clusterId, nodeCrypto)
     if (signed === null) broken = "the next entry cannot be read"
     else {
-      const context = { index: entry.index, proposal: entry.id }
+      const context = { index: entry.index, proposal: decodeProposal(entry.id) }
       const applied = applySigned(state, signed, context, nodeCrypto.digest)
       state = applied.state
       const isForged =

@@ -27,6 +27,7 @@ import {
 } from "../../cluster/simulate/world/watch.ts"
 import { CLUSTER, simulatedWorld, type World } from "../../cluster/simulate/world/world.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
+import { decodeProposal } from "../../src/io/wire/proposal-name.ts"
 import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 
 export interface ClusterOptions {
@@ -144,7 +145,7 @@ export class Cluster {
       snapshot.data.length > 0 ? decodeState(snapshot.data) : initialClusterState(CLUSTER, [])
     for (const entry of entries) {
       if (entry.type !== "app") continue
-      const context = { index: entry.index, proposal: entry.id, signed: true }
+      const context = { index: entry.index, proposal: decodeProposal(entry.id), signed: true }
       state = apply(state, decodeEntryWithoutSignature(entry.data), context).state
     }
     return state

@@ -23,6 +23,7 @@ import { signEntry, signResult } from "../../src/member/state/signed-entries.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
 import { seededCrypto, simulatedIdentity } from "../../cluster/simulate/world/crypto.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
+import type { SendCount } from "../../src/core/refresh/send-count.ts"
 import { startOf, statesOf, type Story } from "./program.ts"
 
 const CLUSTER = "c1".repeat(16)
@@ -104,7 +105,14 @@ class Author {
 
   #report(): Report {
     const atMs = randomIntBelow(this.#random, 1_000)
-    const cause = this.#one("http_503", "ECONNRESET")
+    const cause = this.#one(
+      "http_503",
+      "ECONNRESET",
+      // These have packed details, which today's program unpacks. No release writes the last one.
+      "later_3c_http_429",
+      "later_5_paused_2_place_cafe1offic_ip_restricted",
+      "later_03_refused_1_early_x_other",
+    )
     return this.#one<Report>(
       { type: "unspent", cause },
       { type: "retry-later", cause, notBeforeMs: 5, delayMs: 5 },
@@ -114,7 +122,7 @@ class Author {
         spent: atMs > 500,
         atMs,
         sentAtMs: null,
-        sends: randomIntBelow(this.#random, 4),
+        sends: this.#one<SendCount>(0, 1, "unknown", 2),
       },
       { type: "rejected", cause: "invalid_grant", atMs },
       { type: "misconfigured", cause: "invalid_client", atMs },

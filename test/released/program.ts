@@ -17,6 +17,7 @@ import type { Crypto } from "../../src/core/ports/crypto.ts"
 import type { WireMessage } from "../../src/core/ports/transport.ts"
 import { seededCrypto } from "../../cluster/simulate/world/crypto.ts"
 import { type Admission, decodeAdmission, encodeAdmission } from "../../src/io/wire/admission.ts"
+import { decodeProposal } from "../../src/io/wire/proposal-name.ts"
 import {
   decodeEntry,
   decodeSnapshotData,
@@ -143,7 +144,7 @@ export function statesOf({ clusterId, entries, isReal, start }: Story): readonly
   return entries.map((raw) => {
     const read = readEntry(raw.data, clusterId, crypto)
     if (read !== null) {
-      const context = { index: raw.index, proposal: raw.id }
+      const context = { index: raw.index, proposal: decodeProposal(raw.id) }
       state = applySigned(state, read, context, crypto.digest).state
     }
     return encodeState(state)

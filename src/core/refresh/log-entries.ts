@@ -6,6 +6,8 @@
  */
 
 import type { CauseCode, ProviderSettings } from "../oauth/types.ts"
+import type { FailureDetails } from "./failure.ts"
+import type { SendCount } from "./send-count.ts"
 import type {
   EncryptedToken,
   Epoch,
@@ -18,7 +20,10 @@ import type {
 } from "./types.ts"
 
 /** The holder of the refresh lock reports that it got no new pair, and why. */
-export type Report =
+export type Report = FailureDetails & ReportKind
+
+/** Only `retry-later` and `in-doubt` have details. */
+export type ReportKind =
   /** The refresh token was certainly not used. */
   | { readonly type: "unspent"; readonly cause: CauseCode }
   /** The server wants to be asked again later. */
@@ -39,7 +44,7 @@ export type Report =
       readonly spent: boolean
       readonly atMs: number
       readonly sentAtMs: number | null
-      readonly sends: number
+      readonly sends: SendCount
     }
   /** The server rejected the refresh token. */
   | { readonly type: "rejected"; readonly cause: CauseCode; readonly atMs: number }

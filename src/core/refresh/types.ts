@@ -9,6 +9,8 @@
 import type { TokenTarget } from "../oauth/targets.ts"
 import type { CauseCode, ProviderSettings } from "../oauth/types.ts"
 import type { NodeId } from "../raft/types.ts"
+import type { Failure, FailureDetails } from "./failure.ts"
+import type { SendCount } from "./send-count.ts"
 
 export * from "./attempts.ts"
 export type * from "./log-entries.ts"
@@ -170,6 +172,8 @@ export interface RefreshLock {
    * asked, so that it knows its own lock after a restart.
    */
   readonly proposal: string
+  /** After a recovery, this refresh lock keeps the old login unused until there is a new one. */
+  readonly awaitsLogin?: true | undefined
   /** The refresh lock that this one has replaced. Null if there was none. */
   readonly replaces: LockNumber | null
   /** Set once the holder has reported that it may have used the token and has no response. */
@@ -177,18 +181,15 @@ export interface RefreshLock {
 }
 
 /** The refresh token may have been used, and the response is missing. */
-export interface InDoubtRefresh {
-  readonly cause: CauseCode
+export interface InDoubtRefresh extends Failure {
   /** There was a 200, but nothing in it could be read. So the token has been used. */
   readonly spent: boolean
   /** When the holder gave up waiting for the first response. */
   readonly sinceMs: number
   /** When the first request may have left. Null if that isn't known. */
   readonly sentAtMs: number | null
-  /**
-   * How often the token was sent under this refresh lock, encoded. Read it with `sendCountOf`.
-   */
-  readonly sends: number
+  /** How often the token was sent under this refresh lock. */
+  readonly sends: SendCount
 }
 
 /** The clocks at the moment of an input, in ms. */
@@ -305,13 +306,9 @@ export interface ClusterState {
   } | null
   /**
    * Set if the server has asked for a delay. No member sends a request before `notBeforeMs`. But no
-   * member waits longer than `delayMs` after it has learned about the delay.
+   * member waits longer than `delayMs` or `askedMs` after it has learned about the delay.
    */
-  readonly retry: {
-    readonly notBeforeMs: number
-    readonly delayMs: number
-    readonly cause: CauseCode
-  } | null
+  readonly retry: (Failure & { readonly notBeforeMs: number; readonly delayMs: number }) | null
   /**
    * The server rejects the client, not the login. This ends with new settings, with a login, or if
    * the user insists on another attempt.
@@ -344,6 +341,8 @@ export interface ClusterState {
   readonly failures: number
   /** Why the last of these attempts failed. Null if none did. */
   readonly lastFailure: CauseCode | null
+  /** What else the report of that attempt said. */
+  readonly failureDetails?: FailureDetails | undefined
   readonly auditLog: AuditLog
 }
 

@@ -12,7 +12,7 @@ import { meaningOfCause } from "../oauth/answers/http-status.ts"
 import { kindOfCode } from "../oauth/servers/refusals.ts"
 import type { CauseCode } from "../oauth/types.ts"
 import type { CheckedCause, OwnCause } from "../refresh/causes.ts"
-import { causeForDisplay } from "../refresh/refusal-cause.ts"
+import { causeForDisplay } from "../refresh/failure.ts"
 import { possibleTokenSenders } from "../refresh/state/members.ts"
 import { awaitsLogin } from "../refresh/state/recover.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
@@ -199,7 +199,7 @@ function stageAfterSilence(view: StageView, sinceMs: number): DerivedStage {
 }
 
 function stageOf(given: StageView): DerivedStage {
-  const lastFailure = causeForDisplay(given.state.lastFailure)
+  const lastFailure = causeForDisplay(given.state.lastFailure, given.state.failureDetails)
   const view = { ...given, state: { ...given.state, lastFailure } }
   const { state, wallMs } = view
   const { pair, lock } = state
@@ -291,10 +291,10 @@ function hiddenProblem(view: StageView): StageCause {
 }
 
 /** If the server's own response put the refresh in doubt, it is not shown as a lost response. */
-function doubtCause({ cause }: InDoubtRefresh): string {
+function doubtCause({ askedMs, cause }: InDoubtRefresh): string {
   const meaning = meaningOfCause(cause)
   const isAnswer = ANSWERS.has(cause) || (meaning !== null && meaning !== "server-failed")
-  return isAnswer ? cause : "in_doubt"
+  return isAnswer && askedMs === undefined ? cause : "in_doubt"
 }
 
 const ANSWERS: ReadonlySet<CauseCode> = new Set([

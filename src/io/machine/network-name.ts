@@ -10,7 +10,7 @@
 import { hash } from "node:crypto"
 import type { NetworkInterfaceInfo } from "node:os"
 
-import { networkName } from "../../core/refresh/refusal-cause.ts"
+import { networkName } from "../wire/released-failures.ts"
 import { externalAddresses } from "./interfaces.ts"
 
 /**

@@ -8,7 +8,6 @@
 import * as z from "zod"
 import { asObjectOrEmpty } from "../../core/oauth/json.ts"
 import { replayPolicyProblem } from "../../core/oauth/policy.ts"
-import { LOGGED_PAUSE_MS_MAX } from "../../core/refresh/asked-pause.ts"
 import type { ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
 import { LINE_LENGTH_MAX, LINES_MAX, OLDER_LINES_MAX } from "../../core/refresh/state/audit-log.ts"
 import { MEMBERS_MAX, REMOVED_MAX } from "../../core/refresh/state/members.ts"
@@ -22,15 +21,16 @@ import type {
   KeySet,
   LogEntry,
   MemberInfo,
-  Report,
   TokenPair,
-  RefreshLock,
 } from "../../core/refresh/types.ts"
 import { pack, unpack } from "./pack.ts"
+import { LOGGED_PAUSE_MS_MAX } from "./released-failures.ts"
 import {
   fromReleasedEntry,
   fromReleasedState,
   type ReleasedEntry,
+  type ReleasedLock,
+  type ReleasedReport,
   type ReleasedResult,
   type ReleasedState,
   toReleasedEntry,
@@ -120,7 +120,7 @@ const keys: z.ZodType<KeySet> = z.strictObject({
 
 const spent = z.boolean()
 const retryDelay = z.int().min(0).max(LOGGED_PAUSE_MS_MAX)
-const report = exhaustiveSchema<Report>()(
+const report = exhaustiveSchema<ReleasedReport>()(
   z.discriminatedUnion("type", [
     z.strictObject({ type: z.literal("unspent"), cause }),
     z.strictObject({
@@ -217,7 +217,7 @@ function entryAt(level: number): z.ZodType<ReleasedEntry> {
   return level < 2 ? entry1 : entry2
 }
 
-const lock: z.ZodType<RefreshLock> = z.strictObject({
+const lock: z.ZodType<ReleasedLock> = z.strictObject({
   number: count,
   epoch: count,
   generation: count,

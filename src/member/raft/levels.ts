@@ -10,7 +10,7 @@
  */
 
 import type { Entry, RaftMessage, Write } from "../../core/raft/types.ts"
-import { levelOfProposal } from "../../core/refresh/proposal-name.ts"
+import { levelOfProposal } from "../../io/wire/proposal-name.ts"
 import { LEVEL_MAX, levelOf } from "../../core/refresh/state/levels.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import { snapshotLogLevel } from "../../io/wire/entries.ts"

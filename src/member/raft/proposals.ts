@@ -8,7 +8,7 @@ import { QuorateError, sessionClosed } from "../../core/base/errors.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { ApplyResult, LogEntry } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import { PLAIN, type ProposalMeaning, proposalName } from "../../core/refresh/proposal-name.ts"
+import { PLAIN, type ProposalMeaning, proposalName } from "../../io/wire/proposal-name.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { RaftRunner } from "./runner.ts"
 

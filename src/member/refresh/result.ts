@@ -18,20 +18,13 @@ import {
 import { parseHttpDate } from "../../core/oauth/dates.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { CauseCode, Exchange, Outcome, TokenResponse } from "../../core/oauth/types.ts"
-import { toCompatibleReport, withRetryAfter } from "../../core/refresh/asked-pause.ts"
 import {
-  causeOfEarlierRefusals,
+  earlierRefusals,
   type RefreshRejection,
   refusalReport,
 } from "../../core/refresh/planner/refusals.ts"
-import {
-  encodeSendCount,
-  isResent,
-  type SendCount,
-  sendCountOf,
-} from "../../core/refresh/send-count.ts"
+import { isResent, type SendCount } from "../../core/refresh/send-count.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
-import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import {
   type AttemptKey,
   expiresAtMs,
@@ -47,6 +40,7 @@ import type { RecordedAnswer, RefreshWorker } from "../../core/ports/refresh-wor
 import { hasRefreshParameters, type Crypto, type Identity } from "../../core/ports/crypto.ts"
 import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
+import { withLoggableDelay } from "../../io/wire/released-failures.ts"
 import { trimTokensToFit, unexpiredPreviousIdToken, nextFacts } from "../state/access-box.ts"
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
 import { type RefreshSecret, serializeRefreshSecret } from "../state/refresh-secret.ts"
@@ -158,9 +152,9 @@ export class ResultBuilder {
     const { worker, stateMachine } = this.#options
     const { pair, spenders, lock } = stateMachine.state
     const recorded = pair && worker.sends(attemptKey(pair, NO_LOCK, 1))
-    const isKnown = spenders.length === 0 && sendCountOf(lock?.doubt).type !== "unknown"
+    const isKnown = spenders.length === 0 && lock?.doubt?.sends !== "unknown"
     const isCounted = attempt <= 1 || (isKnown && (recorded ?? attempt) >= attempt)
-    return isCounted ? { type: "counted", requests: attempt } : { type: "unknown" }
+    return isCounted ? attempt : "unknown"
   }
 
   /**
@@ -201,8 +195,8 @@ export class ResultBuilder {
     // because no other member can have used the refresh token.
     const isFinal = outcome.type === "rejected" || this.#isHarmlessRefusal(outcome)
     if (isResent(sent.sends) && !isFinal) {
-      const delayMs = delayAfterResendMs(outcome)
-      return this.#doubt(delayMs > REQUEST_LIFE_MS ? withRetryAfter(cause, delayMs) : cause, sent)
+      const askedMs = delayAfterResendMs(outcome)
+      return { ...this.#doubt(cause, sent), ...(askedMs > REQUEST_LIFE_MS && { askedMs }) }
     }
     switch (outcome.type) {
       case "unspent":
@@ -237,8 +231,8 @@ export class ResultBuilder {
     const { pair } = stateMachine.state
     const newestEndsMs = pair === null ? undefined : newestTokenEndsMs(stateMachine, pair)
     const answer = { reason, code, network: network?.() ?? null, atMs, askedMs, newestEndsMs }
-    const { cause, delayMs } = refusalReport(stateMachine.state, answer)
-    return { type: "retry-later", cause, ...retryWaitLogFields({ delayMs }, atMs) }
+    const report = refusalReport(stateMachine.state, answer)
+    return { type: "retry-later", ...report, ...retryWaitLogFields(report, atMs) }
   }
 
   /**
@@ -259,13 +253,12 @@ export class ResultBuilder {
   }
 
   #doubt(cause: string, details: DoubtDetails): Report {
-    const { spent = false, sentAtMs = null } = details
-    const sends = encodeSendCount(details.sends)
+    const { sends, spent = false, sentAtMs = null } = details
     return { type: "in-doubt", cause, spent, atMs: this.#options.server.nowMs(), sentAtMs, sends }
   }
 
   report(lock: RefreshLock, reported: Report): ReportEntry {
-    const report = toCompatibleReport(this.#withRefusals(reported))
+    const report = withLoggableDelay(this.#withRefusals(reported))
     return { type: "report", lock: lock.number, holder: this.#options.self, report }
   }
 
@@ -275,13 +268,13 @@ export class ResultBuilder {
    */
   #withRefusals(report: Report): Report {
     const isOpen = report.type === "unspent" || report.type === "retry-later"
-    const cause = causeOfEarlierRefusals(this.#options.stateMachine.state.lastFailure)
-    if (!isOpen || cause === null || decodeRefusalCause(report.cause) !== null) return report
+    const earlier = earlierRefusals(this.#options.stateMachine.state)
+    if (!isOpen || earlier === null || report.refusals !== undefined) return report
     if (serverCodeFromTargetCause(report.cause) !== null) return report
-    if (report.type === "retry-later") return { ...report, cause }
+    if (report.type === "retry-later") return { ...report, ...earlier }
     return {
       type: "retry-later",
-      cause,
+      ...earlier,
       ...retryWaitLogFields({ delayMs: 0 }, this.#options.server.nowMs()),
     }
   }
@@ -307,9 +300,8 @@ export class ResultBuilder {
     const secret = this.#nextSecret(currentPair, tokens.refreshToken)
     const box = stateMachine.secrets.accessBox(currentPair)
     const issuedAtMs = this.#issuedAtMs(timed)
-    const { lastFailure } = stateMachine.state
-    const isLate =
-      box?.refreshesLate === true || decodeRefusalCause(lastFailure)?.reason === "early"
+    const { failureDetails } = stateMachine.state
+    const isLate = box?.refreshesLate === true || failureDetails?.refusals?.reason === "early"
     const known = nextFacts(box, tokens, this.#options.programs?.known())
     const notes = omitUndefined(this.#options.notes?.known(currentPair.epoch) ?? {})
     const facts = { ...known, ...notes, ...(isLate && { refreshesLate: true }) }

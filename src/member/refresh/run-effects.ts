@@ -7,7 +7,7 @@
 import { pause } from "../../core/base/wait.ts"
 import type { Log } from "../../core/ports/log.ts"
 import { unreachableHostOf } from "../../core/refresh/causes.ts"
-import { PLAIN, type ProposalMeaning, proposalName } from "../../core/refresh/proposal-name.ts"
+import { PLAIN, type ProposalMeaning, proposalName } from "../../io/wire/proposal-name.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type {
   PlannerEffect,
@@ -15,7 +15,7 @@ import type {
   LocalFallbackOutcome,
 } from "../../core/refresh/planner/types.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
-import { causeForDisplay } from "../../core/refresh/refusal-cause.ts"
+import { causeForDisplay } from "../../core/refresh/failure.ts"
 import {
   type EntryOf,
   isSameVersion,
@@ -420,7 +420,10 @@ export function attemptEnd(attempted: Exclude<AttemptResult, "busy">): AttemptEn
     case "unsent":
       return { outcome: "unspent", cause: attempted.cause }
     case "report":
-      return { outcome: attempted.report.type, cause: causeForDisplay(attempted.report.cause) }
+      return {
+        outcome: attempted.report.type,
+        cause: causeForDisplay(attempted.report.cause, attempted.report),
+      }
   }
 }
 

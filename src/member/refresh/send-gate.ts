@@ -22,7 +22,6 @@ import {
   type Fallback,
 } from "../../core/refresh/planner/may-send.ts"
 import { allowedResendDelayMs } from "../../core/refresh/planner/resend-rules.ts"
-import { isResent, sendCountOf } from "../../core/refresh/send-count.ts"
 import { RESEND_ASK_MS_MAX } from "../../core/refresh/timings.ts"
 import {
   NO_LOCK,
@@ -227,9 +226,8 @@ function journalState(
 ): JournalState {
   // A restored journal lacks requests that the log counts, or has the two placeholder attempts that
   // `OldDisk.mark` adds.
-  const logged = sendCountOf(lock?.doubt)
-  const lacksRequests =
-    logged.type !== "unknown" && isResent(logged) && (sends ?? 0) < logged.requests
+  const logged = lock?.doubt?.sends ?? 0
+  const lacksRequests = logged !== "unknown" && logged > 1 && (sends ?? 0) < logged
   const withoutLock = lock?.doubt == null ? 0 : worker.latest(attemptKey(pair, NO_LOCK, 1))
   const hasPlaceholders = withoutLock > 1
   // A resend can't be the same as two requests that were for different APIs.

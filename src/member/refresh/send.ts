@@ -12,12 +12,7 @@ import {
 import type { CauseCode, Exchange, PreparedRequest } from "../../core/oauth/types.ts"
 import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
-import {
-  disputing,
-  isResent,
-  SENT_BEFORE_CAUSE,
-  sendCountOf,
-} from "../../core/refresh/send-count.ts"
+import { disputing, SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
 import type {
   AttemptKey,
@@ -282,7 +277,7 @@ export class RefreshSender {
         // A request without the lock was for the first target. The next lock will name that one.
         if (isSingle && targets.wasTriedWithoutLock() && targets.ofLock(lock.number) != null)
           return builder.report(lock, { type: "unspent", cause: TOO_LATE })
-        const sends = isSingle ? builder.sendsOf(1) : disputing(sendCountOf(lock.doubt))
+        const sends = isSingle ? builder.sendsOf(1) : disputing(lock.doubt?.sends ?? 0)
         return builder.doubt(lock, SENT_BEFORE_CAUSE, { sends })
       }
       case "worker-busy":
@@ -354,8 +349,7 @@ export class RefreshSender {
    * log, and a later run, couldn't tell its resend from it, and wouldn't wait for that one.
    */
   #attemptOfResend(currentPair: TokenPair, lock: RefreshLock): number {
-    const sends = sendCountOf(lock.doubt)
-    const logged = sends.type === "counted" && !isResent(sends) ? sends.requests : 0
+    const logged = lock.doubt?.sends === 1 ? 1 : 0
     return Math.max(this.#newestAttempt(currentPair, lock), logged) + 1
   }
 

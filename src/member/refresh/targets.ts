@@ -16,7 +16,7 @@ import {
   PLAIN,
   type ProposalMeaning,
   TARGET_HASH_CHARACTERS,
-} from "../../core/refresh/proposal-name.ts"
+} from "../../io/wire/proposal-name.ts"
 import type { Entry } from "../../core/raft/types.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
 import type { PlannerInput } from "../../core/refresh/planner/types.ts"

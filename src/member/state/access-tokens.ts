@@ -7,7 +7,6 @@ import { omitUndefined } from "../../core/base/defined.ts"
 import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { keptAfterRefusalUntilMs } from "../../core/refresh/planner/refusals.ts"
-import { decodeRefusalCause } from "../../core/refresh/refusal-cause.ts"
 import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
 import { lacksRefreshToken } from "../../core/refresh/state/members.ts"
 import {
@@ -69,8 +68,7 @@ export class AccessTokens {
       state.keys !== before.keys ||
       state.pair !== before.pair ||
       state.misconfigured !== before.misconfigured ||
-      (state.failures !== before.failures &&
-        (decodeRefusalCause(state.lastFailure) ?? decodeRefusalCause(before.lastFailure)) !== null)
+      state.failureDetails?.refusals !== before.failureDetails?.refusals
     if (isOther) this.#token = this.open(state.pair)
   }
 

@@ -9,7 +9,7 @@ import type { AppEntry, Entry, Snapshot } from "../../core/raft/types.ts"
 import { applySigned, type SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { type AppliedStateAndVerdict, initialClusterState } from "../../core/refresh/state/apply.ts"
 import { newestPosition } from "../../core/refresh/state/audit-log.ts"
-import { levelOfProposal, meaningOf } from "../../core/refresh/proposal-name.ts"
+import { decodeProposal, levelOfProposal, meaningOf } from "../../io/wire/proposal-name.ts"
 import { LEVEL_MAX, levelOf, outdatedError } from "../../core/refresh/state/levels.ts"
 import type {
   ApplyResult,
@@ -188,7 +188,7 @@ export class StateMachine {
     { id, index }: Pick<AppEntry, "id" | "index">,
     read: SignedEntry,
   ): AppliedStateAndVerdict {
-    const context = { index, proposal: id }
+    const context = { index, proposal: decodeProposal(id) }
     return applySigned(this.#state, read, context, this.#options.crypto.digest)
   }
 

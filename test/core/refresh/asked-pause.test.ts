@@ -3,16 +3,16 @@
 import { assert, expect, test } from "vitest"
 
 import { classify } from "../../../src/core/oauth/answers/outcome.ts"
-import {
-  LOGGED_PAUSE_MS_MAX,
-  toCompatibleReport,
-  fullRetryDelayMs,
-} from "../../../src/core/refresh/asked-pause.ts"
+import { causeForDisplay, type Failure } from "../../../src/core/refresh/failure.ts"
 import { refusalReport } from "../../../src/core/refresh/planner/refusals.ts"
 import { RetryTimes } from "../../../src/core/refresh/planner/retry-times.ts"
-import { decodeRefusalCause, causeForDisplay } from "../../../src/core/refresh/refusal-cause.ts"
 import type { ClusterState } from "../../../src/core/refresh/types.ts"
 import { decodeEntry, encodeEntry } from "../../../src/io/wire/entries.ts"
+import {
+  LOGGED_PAUSE_MS_MAX,
+  packFailure,
+  withLoggableDelay,
+} from "../../../src/io/wire/released-failures.ts"
 import { LOGIN, state } from "./fixtures.ts"
 
 const HOUR_MS = 3_600_000
@@ -41,16 +41,16 @@ function answerOf(status: number, retryAfter: string, body = "{}") {
 }
 
 /** Returns the cluster's state after the server has asked for this pause. */
-function pausedState(delayMs: number, cause = "http_429"): ClusterState {
-  const report = toCompatibleReport({
+function pausedState(delayMs: number, failure: Failure = { cause: "http_429" }): ClusterState {
+  const report = withLoggableDelay({
     type: "retry-later",
-    cause,
+    ...failure,
     delayMs,
     notBeforeMs: ANSWERED_MS + delayMs,
   })
   if (report.type !== "retry-later") throw new Error("another type of report")
   const { type: _, ...retry } = report
-  return { ...state(LOGIN), lastFailure: report.cause, retry }
+  return { ...state(LOGIN), lastFailure: report.cause, failureDetails: retry, retry }
 }
 
 test("a Retry-After of a day is kept as it is", () => {
@@ -61,17 +61,17 @@ test("a Retry-After of a day is kept as it is", () => {
 test("the log says an hour, as released programs require, and the cause has the rest", () => {
   const { lastFailure, retry } = pausedState(24 * HOUR_MS)
 
-  expect(retry).toEqual({
+  assert(retry !== null)
+  expect(packFailure(retry)).toEqual({
     cause: "later_140_http_429",
     delayMs: LOGGED_PAUSE_MS_MAX,
     notBeforeMs: ANSWERED_MS + HOUR_MS,
   })
-  assert(retry !== null)
   const report = { type: "retry-later", ...retry } as const
   const entry = { type: "report", lock: 1, holder: "a.1", report } as const
   expect(decodeEntry(encodeEntry(entry))).toEqual(entry)
-  expect(fullRetryDelayMs(retry)).toBe(24 * HOUR_MS)
-  expect(causeForDisplay(lastFailure)).toBe("http_429")
+  expect(retry.askedMs).toBe(24 * HOUR_MS)
+  expect(causeForDisplay(lastFailure, retry)).toBe("http_429")
 })
 
 test("a device waits for the whole pause, however long it is", () => {
@@ -89,13 +89,13 @@ test("a device waits for the whole pause, however long it is", () => {
 test("no network and no user brings an attempt forward if the server named the time of a rejection", () => {
   const network = "offic"
   const answer = { reason: "place", code: "http_403", network: "cafe1", atMs: ANSWERED_MS } as const
-  const { cause, delayMs } = refusalReport(state(LOGIN), { ...answer, askedMs: 5 * HOUR_MS })
-  const refused = pausedState(delayMs, cause)
+  const { delayMs, ...failure } = refusalReport(state(LOGIN), { ...answer, askedMs: 5 * HOUR_MS })
+  const refused = pausedState(delayMs, failure)
   const times = new RetryTimes("a.1", 0, { network: () => network })
   times.applied(state(LOGIN), { ...refused, failures: 1 }, { now: 0, wall: ANSWERED_MS })
   times.endPause()
 
-  expect(decodeRefusalCause(refused.lastFailure)).toMatchObject({
+  expect(refused.failureDetails?.refusals).toMatchObject({
     attempts: 2,
     networks: ["cafe1"],
   })

@@ -201,7 +201,7 @@ export const STATE: ClusterState = {
     generation: 2,
     holder: "a.0",
     replaces: null,
-    doubt: { cause: "ECONNRESET", spent: true, sinceMs: 5, sentAtMs: 4, sends: 2 },
+    doubt: { cause: "ECONNRESET", spent: true, sinceMs: 5, sentAtMs: 4, sends: "unknown" },
   },
   dead: { epoch: 1, generation: 2, cause: "invalid_grant", atMs: 5 },
   retry: { notBeforeMs: 9, delayMs: 9, cause: "http_503" },

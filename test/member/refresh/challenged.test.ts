@@ -22,7 +22,7 @@ test.for([
       targets: { ofLock: () => null },
       server: { nowMs: () => 7 },
     } as never)
-    const sent = { sends: { type: "counted", requests }, sentAtMs: 1 } as const
+    const sent = { sends: requests, sentAtMs: 1 } as const
 
     const { report } = builder.reportOf({ number: 3 } as never, CHALLENGE as never, sent)
 

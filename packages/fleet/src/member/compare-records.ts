@@ -3,6 +3,7 @@
  * writes. The number of writes can't tell, because both histories go on counting.
  */
 
+import { rankOfSends } from "#internal/core/refresh/send-count"
 import { isDeepStrictEqual } from "node:util"
 
 import { initialClusterState } from "#internal/core/refresh/state/apply"
@@ -81,7 +82,7 @@ export function isRecordAhead(one: FleetRecord, other: FleetRecord): boolean {
 function rankOf({ claim, state }: FleetRecord): readonly number[] {
   const { epoch, pair, lock } = state
   const isOver = lock === null ? 1 : 0
-  const sends = lock?.doubt?.sends ?? 0
+  const sends = rankOfSends(lock?.doubt?.sends ?? 0)
   return [epoch, pair?.generation ?? 0, claim?.lock ?? 0, isOver, claim?.attempt ?? 0, sends]
 }
 

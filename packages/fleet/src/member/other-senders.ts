@@ -3,7 +3,6 @@
  * record, but the process may be dead.
  */
 
-import { isResent, sendCountOf } from "#internal/core/refresh/send-count"
 import { REQUEST_LIFE_MS } from "#internal/core/refresh/timings"
 import type { RefreshLock, LockNumber } from "#internal/core/refresh/types"
 import type { SenderClaim } from "../wire/record.ts"
@@ -43,8 +42,8 @@ export class OtherSenders {
     const { clock, log, server, stateMachine } = this.#options
     const { claim } = log
     if (claim === null || this.#isOurs(claim)) return -Infinity
-    const sends = sendCountOf(lock.doubt)
-    if (claim.lock === lock.number && sends.type !== "unknown" && isResent(sends)) return Infinity
+    const sends = lock.doubt?.sends ?? 0
+    if (claim.lock === lock.number && sends !== "unknown" && sends > 1) return Infinity
     if (!isClaimOutcomeUnknown(claim, { ...stateMachine.state, lock })) return -Infinity
     // The process sends again, and its server may be out of reach for hours.
     if (lock.doubt !== null) return Infinity

@@ -10,7 +10,6 @@
 import { QuorateError } from "#base/errors"
 import { pause, withTimeoutOrNull } from "#base/wait"
 import type { ProposalEnd } from "#internal/core/raft/types"
-import { sendCountOf } from "#internal/core/refresh/send-count"
 import type { ApplyResult, ClusterState, EntryOf, LogEntry } from "#internal/core/refresh/types"
 import type { StoreRecord } from "../stores/fleet-store.ts"
 import {
@@ -412,6 +411,6 @@ export class RecordLog {
 export function isClaimOutcomeUnknown(claim: SenderClaim, { lock }: ClusterState): boolean {
   if (lock === null || lock.number !== claim.lock) return false
   if (lock.doubt === null) return true
-  const sends = sendCountOf(lock.doubt)
-  return sends.type !== "unknown" && sends.requests < claim.attempt
+  const { sends } = lock.doubt
+  return sends !== "unknown" && sends < claim.attempt
 }

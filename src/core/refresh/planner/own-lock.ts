@@ -17,6 +17,7 @@ import type {
 } from "../types.ts"
 import { reconnectFromMs } from "./connection-retry.ts"
 import { type LockWithGiveUpTime, type LastResort, resendFromMs } from "./resend-rules.ts"
+import { rankOfSends } from "../send-count.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
 import { backoffMs } from "./retry-times.ts"
 import type { PlannerEffect } from "./types.ts"
@@ -236,5 +237,5 @@ export class OwnLock {
  */
 function isInLog({ report }: ReportEntry, { doubt }: RefreshLock): boolean {
   if (doubt === null || report.type === "rejected") return false
-  return report.type !== "in-doubt" || doubt.sends >= report.sends
+  return report.type !== "in-doubt" || rankOfSends(doubt.sends) >= rankOfSends(report.sends)
 }

@@ -6,12 +6,10 @@
  * made when that token expires, or sooner if the network was blamed. Later ones follow
  * {@link BACKOFF_MS}, and after those there is one attempt a day, unless the network changes or the
  * user forces a refresh.
- * `core/refresh/refusal-cause.ts` tells how the log keeps the count.
  */
 
 import type { CauseCode, RefusalReason } from "../../oauth/types.ts"
-import { withRetryAfter } from "../asked-pause.ts"
-import { encodeRefusalCause, type Refusals, decodeRefusalCause } from "../refusal-cause.ts"
+import type { Failure, Refusals } from "../failure.ts"
 import { earliestRefreshTimes } from "../state/refresh-limit.ts"
 import { type ClusterState, expiresAtMs } from "../types.ts"
 
@@ -57,8 +55,7 @@ export interface RefreshRejection {
   readonly newestEndsMs?: number | undefined
 }
 
-interface RefusalReport {
-  readonly cause: CauseCode
+interface RefusalReport extends Failure {
   readonly delayMs: number
 }
 
@@ -67,13 +64,13 @@ interface RefusalReport {
  * understand the backoff.
  */
 export function refusalReport(
-  state: Pick<ClusterState, "failures" | "lastFailure" | "pair">,
+  state: Pick<ClusterState, "failureDetails" | "failures" | "pair">,
   answer: RefreshRejection,
 ): RefusalReport {
-  const { cause, delayMs } = ownReport(state, answer)
+  const report = ownReport(state, answer)
   const { askedMs } = answer
-  if (askedMs === undefined) return { cause, delayMs }
-  return { cause: withRetryAfter(cause, askedMs), delayMs: Math.max(delayMs, askedMs) }
+  if (askedMs === undefined) return report
+  return { ...report, askedMs, delayMs: Math.max(report.delayMs, askedMs) }
 }
 
 /** Returns the backoff after this many attempts, the last of which was rejected for its network. */
@@ -83,10 +80,10 @@ export function networkBackoffMs(attempts: number): number {
 
 /** The backoff is an hour at most. */
 function ownReport(
-  { failures, lastFailure, pair }: Pick<ClusterState, "failures" | "lastFailure" | "pair">,
+  { failureDetails, failures, pair }: Pick<ClusterState, "failureDetails" | "failures" | "pair">,
   { atMs, code, network, newestEndsMs, reason }: RefreshRejection,
 ): RefusalReport {
-  const before = decodeRefusalCause(lastFailure)
+  const before = failureDetails?.refusals
   const firstEndsMs = pair === null ? atMs : expiresAtMs(pair)
   // A server that rejects an early refresh looks at the newest access token, whatever target it is
   // for.
@@ -100,25 +97,26 @@ function ownReport(
   )
   const own = network === null || reason === "early" ? [] : [network]
   const others = before?.networks.filter((name) => name !== network) ?? []
-  const cause = encodeRefusalCause({
-    attempts,
-    code,
-    isOlder: false,
-    networks: [...own, ...others],
-    reason,
-  })
-  const longestMs = isBeforeExpiry ? networkBackoffMs(before === null ? 1 : failures + 1) : HOUR_MS
-  if (livesMs > 0) return { cause, delayMs: Math.min(livesMs, longestMs) }
-  return { cause, delayMs: BACKOFF_MS[reason][attempts - FIRST_ATTEMPT_AFTER_EXPIRY] ?? HOUR_MS }
+  const refusals = { attempts, isOlder: false, networks: [...own, ...others], reason }
+  const failure = { cause: code, refusals }
+  const longestMs = isBeforeExpiry
+    ? networkBackoffMs(before === undefined ? 1 : failures + 1)
+    : HOUR_MS
+  if (livesMs > 0) return { ...failure, delayMs: Math.min(livesMs, longestMs) }
+  return {
+    ...failure,
+    delayMs: BACKOFF_MS[reason][attempts - FIRST_ATTEMPT_AFTER_EXPIRY] ?? HOUR_MS,
+  }
 }
 
 /**
- * Returns the cause to report if an attempt fails for another reason after a rejection, so that the
+ * Returns what to report if an attempt fails for another reason after a rejection, so that the
  * count isn't lost. Null if there were no rejections.
  */
-export function causeOfEarlierRefusals(lastFailure: CauseCode | null): CauseCode | null {
-  const refusals = decodeRefusalCause(lastFailure)
-  return refusals && encodeRefusalCause({ ...refusals, isOlder: true })
+export function earlierRefusals({ failureDetails, lastFailure }: ClusterState): Failure | null {
+  const refusals = failureDetails?.refusals
+  if (lastFailure === null || refusals === undefined) return null
+  return { cause: lastFailure, refusals: { ...refusals, isOlder: true } }
 }
 
 export interface RefusalView {
@@ -137,9 +135,9 @@ export interface RefusalView {
  * time, unless its network changes or the user insists. Null if there were no rejections.
  */
 export function refusedUntilMs(state: ClusterState, view: RefusalView): number | null {
-  const refusals = decodeRefusalCause(state.lastFailure)
+  const refusals = state.failureDetails?.refusals
   const { pair } = state
-  if (refusals === null || pair === null) return null
+  if (refusals === undefined || pair === null) return null
   const { attempts, isOlder, reason } = refusals
   const { force, network, nowMs, pausedUntilMs } = view
   const expiredMs = expiresAtMs(pair) + AFTER_TOKEN_END_MS
@@ -156,8 +154,8 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
 }
 
 /** True if the newest rejection blames the network, and its backoff ends while the token is valid. */
-function isRetriedBeforeExpiry({ failures, lastFailure, pair, retry }: ClusterState): boolean {
-  if (pair === null || decodeRefusalCause(lastFailure)?.reason !== "place") return false
+function isRetriedBeforeExpiry({ failureDetails, failures, pair, retry }: ClusterState): boolean {
+  if (pair === null || failureDetails?.refusals?.reason !== "place") return false
   // A token may live for weeks, and hourly rejections for that long could get the account locked.
   return failures <= GROWING_MS.length && (retry?.notBeforeMs ?? -Infinity) < expiresAtMs(pair)
 }
@@ -167,8 +165,8 @@ function isRetriedBeforeExpiry({ failures, lastFailure, pair, retry }: ClusterSt
  * rejected a refresh. By the server's time, and null if it hasn't.
  */
 export function keptAfterRefusalUntilMs(state: ClusterState): number | null {
-  const { lastFailure, pair, retry } = state
-  if (pair === null || decodeRefusalCause(lastFailure) === null) return null
+  const { failureDetails, pair, retry } = state
+  if (pair === null || failureDetails?.refusals === undefined) return null
   return isRetriedBeforeExpiry(state) ? (retry?.notBeforeMs ?? 0) : expiresAtMs(pair)
 }
 
@@ -184,8 +182,11 @@ function isOtherNetwork({ networks }: Refusals, network: string | null): boolean
  * True if the server has rejected this network only. Then a device in another network should try at
  * once.
  */
-export function isRefusedHereOnly({ lastFailure }: ClusterState, network: string | null): boolean {
-  const refusals = decodeRefusalCause(lastFailure)
-  if (refusals === null || refusals.reason === "early") return false
+export function isRefusedHereOnly(
+  { failureDetails }: ClusterState,
+  network: string | null,
+): boolean {
+  const refusals = failureDetails?.refusals
+  if (refusals === undefined || refusals.reason === "early") return false
   return refusals.networks.length === 1 && refusals.networks[0] === network
 }

@@ -4,7 +4,6 @@
  * this member does with its lock.
  */
 
-import { decodeRefusalCause } from "../refusal-cause.ts"
 import { isFullMember, wasRemoved } from "../state/members.ts"
 import { type ClusterState, isSameVersion, type MemberId, type TokenVersion } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
@@ -69,7 +68,7 @@ export class LockRequests {
   onDemand(from: MemberId, wanted: TokenVersion, view: PlannerView): void {
     // A holder that was removed may still be waiting for the server's response.
     if (wasRemoved(view.state, from)) return
-    const isRefused = decodeRefusalCause(view.state.lastFailure) !== null
+    const isRefused = view.state.failureDetails?.refusals !== undefined
     if (this.#mayAsk(wanted, view)) this.#offer(isRefused ? this.#self : from, wanted, view)
     else if (isRefusedHereOnly(view.state, this.#network())) this.#offerToOthers(from, wanted, view)
   }

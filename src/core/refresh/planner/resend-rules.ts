@@ -14,8 +14,7 @@ import {
   WINDOW_MARGIN_MS_MIN,
 } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
-import { retryAfterMsFromCause } from "../asked-pause.ts"
-import { isResent, sendCountOf } from "../send-count.ts"
+import { hasKnownHistory, isResent } from "../send-count.ts"
 import {
   type ClusterState,
   expiresAtMs,
@@ -93,10 +92,9 @@ export function resendFromMs(
   nowMs: number,
 ): number | null {
   const { doubt } = lock
-  const sends = sendCountOf(doubt)
-  if (doubt === null || sends.type !== "counted") return null
+  if (doubt === null || !hasKnownHistory(doubt)) return null
   const endsMs = expiresAtMs(currentPair)
-  const isFirst = !isResent(sends)
+  const isFirst = !isResent(doubt.sends)
   switch (policy.type) {
     case "grace":
     case "strict": {
@@ -127,10 +125,13 @@ export function resendFromMs(
  * The backoff before each further request is a quarter of the time for which the server has failed.
  * So the login is back soon after the server is.
  */
-function nextSendMs({ givenUpMs }: LockWithGiveUpTime, { cause, sinceMs }: InDoubtRefresh): number {
+function nextSendMs(
+  { givenUpMs }: LockWithGiveUpTime,
+  { askedMs = 0, sinceMs }: InDoubtRefresh,
+): number {
   const lastMs = givenUpMs ?? sinceMs
   const pauseMs = Math.min((lastMs - sinceMs) / 4, LONGEST_PAUSE_MS)
-  return lastMs + Math.max(REQUEST_LIFE_MS, pauseMs, retryAfterMsFromCause(cause) ?? 0)
+  return lastMs + Math.max(REQUEST_LIFE_MS, pauseMs, askedMs)
 }
 
 /**
@@ -146,7 +147,7 @@ function resendWindow(
   const untilMs = doubt.sentAtMs + usableWindowMs(windowSeconds)
   const isLong = windowSeconds * 1_000 - WINDOW_MARGIN_MS_MIN >= LONG_WINDOW_MS
   const secondMs = isLong ? firstRequestGoneAtMs(doubt) : doubt.sinceMs + earlySendMs(windowSeconds)
-  const fromMs = isResent(sendCountOf(doubt)) ? nextSendMs(lock, doubt) : secondMs
+  const fromMs = isResent(doubt.sends) ? nextSendMs(lock, doubt) : secondMs
   return fromMs < untilMs ? { fromMs, untilMs } : null
 }
 
@@ -295,7 +296,7 @@ export function takeoverFromMs(
   wallMs: number,
 ): number | null {
   if (doubt === null || doubt.spent) return null
-  const waitMs = Math.max(REQUEST_LIFE_MS, retryAfterMsFromCause(doubt.cause) ?? 0)
+  const waitMs = Math.max(REQUEST_LIFE_MS, doubt.askedMs ?? 0)
   const goneMs = (givenUpMs ?? doubt.sinceMs) + waitMs
   return resendMs === null || resendMs > Math.max(goneMs, wallMs) ? goneMs : null
 }

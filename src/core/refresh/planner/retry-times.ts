@@ -12,9 +12,7 @@
 import { type Random, randomBetween, seededRandom, seedOf } from "../../base/random.ts"
 import { serverCodeFromTargetCause } from "../../oauth/answers/refused-target.ts"
 import type { CauseCode } from "../../oauth/types.ts"
-import { retryAfterMsFromCause, fullRetryDelayMs } from "../asked-pause.ts"
 import { issueDateErrorMs, withCorrectedIssueDate } from "../issue-date.ts"
-import { decodeRefusalCause } from "../refusal-cause.ts"
 import { isStorageWitness } from "../state/member-id.ts"
 import { storagePauseMs } from "../storage-retries.ts"
 import type { ClusterState, ClockReadings, MemberId, LockNumber } from "../types.ts"
@@ -144,17 +142,16 @@ export class RetryTimes {
   }
 
   #heldByServer(state: ClusterState, at: ClockReadings, force: boolean): number {
-    const { lastFailure, retry } = state
+    const { failureDetails, retry } = state
     const answeredMs = retry === null ? -Infinity : this.#answeredMs(retry, at)
-    const pausedUntilMs = answeredMs + (retry === null ? 0 : fullRetryDelayMs(retry))
+    const askedUntilMs = answeredMs + (retry?.askedMs ?? 0)
+    const pausedUntilMs = Math.max(answeredMs + (retry?.delayMs ?? 0), askedUntilMs)
     // Ask the system for its network only if there were rejections, because that takes a while on
     // machines with many networks.
-    if (decodeRefusalCause(lastFailure) === null) return at.now + (pausedUntilMs - at.wall)
+    if (failureDetails?.refusals === undefined) return at.now + (pausedUntilMs - at.wall)
     const network = this.#options.network?.() ?? null
     const refusedMs = refusedUntilMs(state, { force, network, nowMs: at.wall, pausedUntilMs })
     // If the server named a time itself, no device asks it sooner.
-    const askedUntilMs =
-      answeredMs + (retry === null ? 0 : (retryAfterMsFromCause(retry.cause) ?? 0))
     return at.now + (Math.max(refusedMs ?? pausedUntilMs, askedUntilMs) - at.wall)
   }
 

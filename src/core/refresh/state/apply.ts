@@ -24,6 +24,8 @@ import {
   type TokenPair,
   type RefreshLock,
 } from "../types.ts"
+import { detailsOf } from "../failure.ts"
+import { rankOfSends } from "../send-count.ts"
 import { emptyAuditLog } from "./audit-log.ts"
 import { applyHybridKey, applyKeys } from "./token-keys.ts"
 import { applyLevel } from "./levels.ts"
@@ -45,12 +47,17 @@ export interface AppliedStateAndVerdict {
   readonly verdict: ApplyResult
 }
 
+/** The name under which an entry was proposed, and the level of the log that it announces. */
+export interface NamedProposal {
+  readonly name: string
+  readonly level: number | null
+}
+
 /** Facts about an entry that it doesn't contain itself. */
 export interface ApplyContext {
   /** The entry's index in the log. For a refresh lock, this is also its number. */
   readonly index: number
-  /** The name under which the entry was proposed. */
-  readonly proposal?: string | undefined
+  readonly proposal?: NamedProposal | undefined
   /**
    * For a `result`, true if the member that received the pair has signed it. This only depends on
    * the entry, so it is the same on every member.
@@ -59,6 +66,8 @@ export interface ApplyContext {
 }
 
 const APPLIED: ApplyResult = { type: "applied" }
+
+const NO_FAILURES = { failures: 0, lastFailure: null, failureDetails: undefined }
 
 /** What is known about requests with a new token pair: none was sent yet. */
 const NOTHING_SENT = {
@@ -70,8 +79,7 @@ const NOTHING_SENT = {
   spenders: [],
   askedAtMs: null,
   resentAtMs: null,
-  failures: 0,
-  lastFailure: null,
+  ...NO_FAILURES,
 } satisfies Partial<ClusterState>
 
 /** The state before the first entry. */
@@ -138,7 +146,7 @@ function nextState(
     case "inherit":
       return applyInherit(state, entry, context)
     case "level":
-      return applyLevel(state, entry, context.proposal ?? "")
+      return applyLevel(state, entry, context.proposal?.level ?? null)
   }
 }
 
@@ -187,7 +195,7 @@ function applyLogout(state: ClusterState, epoch: Epoch): ClusterState | IgnoredE
 function applyLock(
   state: ClusterState,
   entry: EntryOf<"lock">,
-  { index, proposal = "" }: ApplyContext,
+  { index, proposal }: ApplyContext,
 ): ClusterState | IgnoredEntryReason {
   if (state.pair === null) return "no-pair"
   if (entry.epoch !== state.epoch) return "wrong-epoch"
@@ -214,7 +222,7 @@ function applyLock(
     epoch: entry.epoch,
     generation: entry.generation,
     holder: entry.holder,
-    proposal,
+    proposal: proposal?.name ?? "",
     replaces: entry.replaces,
     doubt: null,
   }
@@ -224,7 +232,7 @@ function applyLock(
   const next = { ...state, lock, spenders, askedAtMs, retry: null }
   if (state.misconfigured === null) return next
   // The user insists on another attempt, so forget that the server has rejected the client.
-  return { ...next, misconfigured: null, failures: 0, lastFailure: null }
+  return { ...next, misconfigured: null, ...NO_FAILURES }
 }
 
 function applyResult(
@@ -277,7 +285,8 @@ function applyReportToLock(
   report: Report,
 ): ClusterState | IgnoredEntryReason {
   const { cause } = report
-  const failed: ClusterState = { ...state, failures: state.failures + 1, lastFailure: cause }
+  const failureDetails = detailsOf(report)
+  const failed = { ...state, failures: state.failures + 1, lastFailure: cause, failureDetails }
   const closed: ClusterState = { ...failed, lock: null }
   // Only a response can change an in-doubt state. If a second request wasn't sent, that says
   // nothing about the first one.
@@ -289,7 +298,12 @@ function applyReportToLock(
     case "retry-later":
       return {
         ...closed,
-        retry: { notBeforeMs: report.notBeforeMs, delayMs: report.delayMs, cause },
+        retry: {
+          notBeforeMs: report.notBeforeMs,
+          delayMs: report.delayMs,
+          cause,
+          ...failureDetails,
+        },
       }
     case "misconfigured":
       return { ...closed, misconfigured: { cause, atMs: report.atMs } }
@@ -396,11 +410,13 @@ function doubtOf(
 ): InDoubtRefresh {
   const { cause, spent, atMs, sentAtMs, sends } = reported
   const before = lock.doubt
-  if (before === null) return { cause, spent, sinceMs: atMs, sentAtMs, sends }
+  const failure = { cause, ...detailsOf(reported) }
+  if (before === null) return { ...failure, spent, sinceMs: atMs, sentAtMs, sends }
   return {
-    ...before,
-    cause,
+    ...failure,
+    sinceMs: before.sinceMs,
+    sentAtMs: before.sentAtMs,
     spent: before.spent || spent,
-    sends: Math.max(before.sends, sends),
+    sends: rankOfSends(sends) > rankOfSends(before.sends) ? sends : before.sends,
   }
 }

@@ -10,7 +10,6 @@
  */
 
 import { type QuorateError, storeError } from "../../base/errors.ts"
-import { namesLevel } from "../proposal-name.ts"
 import type { ClusterState, EntryOf, IgnoredEntryReason } from "../types.ts"
 
 /** The highest level that this program can read. */
@@ -31,12 +30,12 @@ export function levelOf({ level = 1 }: Pick<ClusterState, "level">): number {
 export function applyLevel(
   state: ClusterState,
   { level }: EntryOf<"level">,
-  proposal: string,
+  announced: number | null,
 ): ClusterState | IgnoredEntryReason {
   const current = levelOf(state)
   // 0.1.0 can't read this entry. So at level 1 the entry has no effect unless it raises the level.
   const isRight = level === current + 1 || (level === current && current > 1)
-  return isRight && namesLevel(proposal, level) ? { ...state, level } : "not-allowed"
+  return isRight && announced === level ? { ...state, level } : "not-allowed"
 }
 
 /**

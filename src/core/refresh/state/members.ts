@@ -15,7 +15,6 @@ import type {
 } from "../types.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { withNextKeys, withoutWraps, withWraps } from "./token-keys.ts"
-import { encodeSendCount } from "../send-count.ts"
 import { publicKeyFromMemberId } from "./member-id.ts"
 
 /**
@@ -163,7 +162,7 @@ export function inDoubtWithUnknownHistory(cause: CauseCode, atMs: number): InDou
     spent: false,
     sinceMs: atMs,
     sentAtMs: null,
-    sends: encodeSendCount({ type: "unknown" }),
+    sends: "unknown",
   }
 }
 

@@ -9,7 +9,6 @@
  */
 
 import { randomIntBelow, type Random } from "../../base/random.ts"
-import { meaningOf, proposalName } from "../proposal-name.ts"
 import type { ClusterState, EntryOf, MemberId } from "../types.ts"
 import { publicKeyFromMemberId, RANDOM_SPAN } from "./member-id.ts"
 import { inDoubtWithUnknownHistory } from "./members.ts"
@@ -25,7 +24,7 @@ export function nextRecovery(before: number, random: Random): number {
 
 /** Returns true if the user chose a new login at a recovery and hasn't logged in yet. */
 export function awaitsLogin({ lock }: Pick<ClusterState, "lock">): boolean {
-  return lock !== null && meaningOf(lock.proposal).type === "awaits-login"
+  return lock?.awaitsLogin === true
 }
 
 /** Returns a member's ID in the recovered cluster. */
@@ -92,7 +91,8 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
             epoch,
             generation: pair.generation,
             holder: named(lostMember),
-            proposal: proposalName(String(incarnation), { type: "awaits-login" }),
+            proposal: String(incarnation),
+            awaitsLogin: true,
             replaces: null,
             doubt,
           }

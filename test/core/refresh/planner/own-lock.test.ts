@@ -242,11 +242,11 @@ describe("a member's own refresh lock in doubt", () => {
   test("a refresh lock in doubt is reported once more if the second request had no response either", () => {
     const mine = own()
     mine.next(lockInDoubt(), CONTEXT, at(GONE))
-    const again = { ...DOUBT, sends: 2 }
+    const again = { ...DOUBT, sends: "unknown" } as const
     mine.outcome(7, report(7, again) as ReportEntry)
 
     expect(mine.next(lockInDoubt(), CONTEXT, at(GONE + 1_000))).toMatchObject({ type: "report" })
-    expect(mine.next(lockInDoubt({ sends: 2 }), CONTEXT, at(GONE + 1_000))).toBeNull()
+    expect(mine.next(lockInDoubt({ sends: "unknown" }), CONTEXT, at(GONE + 1_000))).toBeNull()
   })
 
   test("a refresh lock in doubt is reported if the second request was rejected", () => {

@@ -8,12 +8,12 @@ import { describe, expect, test } from "vitest"
 import type { RefusalReason } from "../../../../src/core/oauth/types.ts"
 import {
   HOUR_MS,
-  causeOfEarlierRefusals,
+  earlierRefusals,
   refusalReport,
   refusedUntilMs,
   type RefusalView,
 } from "../../../../src/core/refresh/planner/refusals.ts"
-import { decodeRefusalCause, causeForDisplay } from "../../../../src/core/refresh/refusal-cause.ts"
+import { causeForDisplay } from "../../../../src/core/refresh/failure.ts"
 import { type ClusterState, expiresAtMs } from "../../../../src/core/refresh/types.ts"
 import { LOGIN, state } from "../fixtures.ts"
 
@@ -29,12 +29,13 @@ function refused(
   network = CAFE,
   reason: RefusalReason = "place",
 ): ClusterState {
-  const { cause, delayMs } = refusalReport(before, { atMs, code: "ip_restricted", network, reason })
+  const report = refusalReport(before, { atMs, code: "ip_restricted", network, reason })
   return {
     ...before,
     failures: before.failures + 1,
-    lastFailure: cause,
-    retry: { cause, delayMs, notBeforeMs: atMs + delayMs },
+    lastFailure: report.cause,
+    failureDetails: report,
+    retry: { ...report, notBeforeMs: atMs + report.delayMs },
   }
 }
 
@@ -88,7 +89,7 @@ describe("attempts after a rejection that says nothing against the refresh token
   test("a forced refresh after a network failure only waits for that failure's backoff", () => {
     let now = LOGGED_IN
     for (let times = 0; times < 6; times += 1) now = refused(now, END_MS)
-    const offline = { ...now, lastFailure: causeOfEarlierRefusals(now.lastFailure) }
+    const offline = { ...now, failureDetails: earlierRefusals(now) ?? {} }
     const view = { force: true, nowMs: END_MS + 5_000, pausedUntilMs: END_MS + 6_000 }
 
     expect(untilMs(offline, view)).toBe(END_MS + 6_000)
@@ -129,19 +130,18 @@ describe("attempts after a rejection that says nothing against the refresh token
 
   test("an attempt that never reached the server does not reset the count", () => {
     const twice = refused(refused(LOGGED_IN, END_MS), END_MS + HOUR_MS)
-    const kept = causeOfEarlierRefusals(twice.lastFailure)
-    const offline = { ...twice, lastFailure: kept, retry: null }
+    const kept = earlierRefusals(twice)
+    const offline = { ...twice, failureDetails: kept ?? {}, retry: null }
 
-    expect(causeOfEarlierRefusals("ECONNREFUSED")).toBeNull()
-    expect(decodeRefusalCause(kept)?.attempts).toBe(decodeRefusalCause(twice.lastFailure)?.attempts)
-    expect(decodeRefusalCause(refused(offline, END_MS + 2 * HOUR_MS).lastFailure)?.attempts).toBe(4)
+    expect(earlierRefusals({ ...LOGGED_IN, lastFailure: "ECONNREFUSED" })).toBeNull()
+    expect(kept?.refusals?.attempts).toBe(3)
+    expect(refused(offline, END_MS + 2 * HOUR_MS).failureDetails?.refusals?.attempts).toBe(4)
   })
 
   test("the status shows the reason and the server's code, but neither the count nor the network", () => {
-    const { lastFailure } = refused(LOGGED_IN, END_MS)
+    const { failureDetails, lastFailure } = refused(LOGGED_IN, END_MS)
 
-    expect(lastFailure).toBe("refused_2_place_cafe1_ip_restricted")
-    expect(causeForDisplay(lastFailure)).toBe("refused_place_ip_restricted")
+    expect(causeForDisplay(lastFailure, failureDetails)).toBe("refused_place_ip_restricted")
     expect(causeForDisplay("http_429")).toBe("http_429")
     expect(causeForDisplay(null)).toBeNull()
   })

@@ -91,8 +91,8 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
   test.each([{ type: "strict" }, { type: "confirm" }, GRACE] as const)(
     "under $type the holder sends nothing again if nobody knows how often the token was sent, or without a doubt",
     (policy) => {
-      expect(from(policy, { sends: 2 }, "resend")).toBeNull()
-      expect(from(policy, { sends: 4, cause: "sent_before" }, "resend")).toBeNull()
+      expect(from(policy, { sends: "unknown" }, "resend")).toBeNull()
+      expect(from(policy, { sends: 3, cause: "sent_before" }, "resend")).toBeNull()
       expect(resendFromMs(policy, { ...lockInDoubt(), doubt: null }, HEAD, "resend", 0)).toBeNull()
     },
   )
@@ -101,19 +101,19 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
   test("under strict a holder that has all its requests in its journal goes on after the access token has ended", () => {
     const policy = { type: "strict" } as const
     const next = (givenUpMs: number, changes: Partial<InDoubtRefresh> = {}): number | null => {
-      const lock = { ...lockInDoubt({ sends: 3, ...changes }), givenUpMs }
+      const lock = { ...lockInDoubt({ sends: 2, ...changes }), givenUpMs }
       return resendFromMs(policy, lock, HEAD, "resend", 0)
     }
 
     expect(next(2_000)).toBe(ENDS)
     expect(next(ENDS, { sinceMs: ENDS - 1_000 })).toBe(ENDS + REQUEST_LIFE_MS)
     // The pauses are a quarter of the time since the first doubt, but an hour at most.
-    expect(next(3_601_000, { sinceMs: 1_000, sends: 9 })).toBe(3_601_000 + 900_000)
-    expect(next(99_000_000, { sends: 50 })).toBe(99_000_000 + 3_600_000)
-    expect(next(ENDS, { cause: "later_3c_http_429" })).toBe(
+    expect(next(3_601_000, { sinceMs: 1_000, sends: 8 })).toBe(3_601_000 + 900_000)
+    expect(next(99_000_000, { sends: 49 })).toBe(99_000_000 + 3_600_000)
+    expect(next(ENDS, { cause: "http_429", askedMs: 7_200_000 })).toBe(
       ENDS + Number.parseInt("3c", 36) * 60_000,
     )
-    expect(from(policy, { sends: 3 }, "ask")).toBeNull()
+    expect(from(policy, { sends: 2 }, "ask")).toBeNull()
   })
 
   const further = (
@@ -122,7 +122,7 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
     lastResort: "ask" | "resend" = "ask",
     nowMs = 0,
   ): number | null =>
-    resendFromMs(policy, { ...lockInDoubt({ sends: 3 }), givenUpMs }, HEAD, lastResort, nowMs)
+    resendFromMs(policy, { ...lockInDoubt({ sends: 2 }), givenUpMs }, HEAD, lastResort, nowMs)
 
   test("under confirm the holder goes on as soon as its earlier requests can no longer arrive", () => {
     expect(further({ type: "confirm" }, 2_000)).toBe(2_000 + REQUEST_LIFE_MS)
@@ -232,10 +232,15 @@ describe("refresh locks in doubt in the log", () => {
   })
 
   test("a second doubt counts the request, and keeps the time of the first one", () => {
-    const again = { ...DOUBT, atMs: 99, sentAtMs: 98, sends: 2, spent: true }
+    const again = { ...DOUBT, atMs: 99, sentAtMs: 98, sends: "unknown", spent: true } as const
     const after = apply(before, report(2, again), { index: 9, signed: true }).state
 
-    expect(after.lock?.doubt).toMatchObject({ sinceMs: 5, sentAtMs: 4, sends: 2, spent: true })
+    expect(after.lock?.doubt).toMatchObject({
+      sinceMs: 5,
+      sentAtMs: 4,
+      sends: "unknown",
+      spent: true,
+    })
     const unseen = apply(before, report(2, { ...again, spent: false }), { index: 9, signed: true })
     expect(unseen.state.lock?.doubt?.spent).toBe(false)
   })

@@ -39,7 +39,7 @@ function signed(
 ): IgnoredEntryReason | null {
   const mark = { by, atMs: 1_000, after: newestPosition(before.auditLog), ...changes.origin }
   const text = changes.text ?? auditLine(entry, mark, "digest")
-  const context = { index: 99, proposal: "level.2.x" }
+  const context = { index: 99, proposal: { name: "level.2.x", level: 2 } }
   const { isSigned = true } = changes
   const { state: after, verdict } = applySigned(
     before,

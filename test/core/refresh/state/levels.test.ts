@@ -3,8 +3,8 @@ import { expect, test } from "vitest"
 import { applyLevel, outdatedError } from "../../../../src/core/refresh/state/levels.ts"
 import { state } from "../fixtures.ts"
 
-function changeLevel(from: number, to: number, proposal = `level.${to}.run.1`) {
-  return applyLevel({ ...state(), level: from }, { type: "level", level: to }, proposal)
+function changeLevel(from: number, to: number, announced: number | null = to) {
+  return applyLevel({ ...state(), level: from }, { type: "level", level: to }, announced)
 }
 
 test.each([
@@ -23,7 +23,7 @@ test.each([
 })
 
 test("an entry raises the level only if the name of its proposal says so", () => {
-  expect(changeLevel(1, 2, "run.1")).toBe("not-allowed")
+  expect(changeLevel(1, 2, null)).toBe("not-allowed")
 })
 
 test("an outdated program names the release that it needs, if that is known", () => {

@@ -66,14 +66,19 @@ test("a recovery keeps the login and its pair, and gives every member a new id",
 test("a recovery puts the open refresh lock of a lost member in doubt, as if its token had been sent twice", () => {
   const held = recoveredAfter(lock("b")).lock
 
-  expect(held).toMatchObject({ holder: "b.7", doubt: { spent: false, sends: 2, sinceMs: 50 } })
+  expect(held).toMatchObject({
+    holder: "b.7",
+    doubt: { spent: false, sends: "unknown", sinceMs: 50 },
+  })
 })
 
 test("a recovery leaves the survivor's own lock to its record, unless its store was restored", () => {
   const before = state(STRICT, LOGIN, lock("a"))
 
   expect(recovered(before, A).lock).toMatchObject({ holder: "a.7", doubt: null })
-  expect(recovered(before, { ...A, isRestored: true }).lock?.doubt).toMatchObject({ sends: 2 })
+  expect(recovered(before, { ...A, isRestored: true }).lock?.doubt).toMatchObject({
+    sends: "unknown",
+  })
 })
 
 test("a token rejected after a recovery does not end the login, since a lost member may have used it", () => {
@@ -101,7 +106,7 @@ describe("a member that returns after a recovery", () => {
       folded(recoveredAfter(), bequest(5, {}, "c.7")),
       folded(recoveredAfter(), bequest(1, {}, "c.7")),
     ])
-      expect(next.lock).toMatchObject({ holder: "c.7", doubt: { sends: 2 } })
+      expect(next.lock).toMatchObject({ holder: "c.7", doubt: { sends: "unknown" } })
   })
 
   test("after one returning member another one with a newer pair is accepted", () => {

@@ -4,16 +4,17 @@
  * unique text, `RUN.SEQUENCE`, with at most one prefix or suffix. Every member sees it.
  */
 
+import type { NamedProposal } from "../../core/refresh/state/apply.ts"
+import type { RefreshLock } from "../../core/refresh/types.ts"
+
 export type ProposalMeaning =
   | { readonly type: "plain" }
-  /** The entry raises the log to this level (`state/levels.ts`). */
+  /** The entry raises the log to this level (`core/refresh/state/levels.ts`). */
   | { readonly type: "level"; readonly level: number }
   /** The refresh lock is for the target with this hash, and not for the login's first one. */
   | { readonly type: "target"; readonly hash: string }
   /** With this logout, the user also revoked the login at the server. */
   | { readonly type: "revoking-logout" }
-  /** After a recovery, this refresh lock keeps the old login unused until there is a new one. */
-  | { readonly type: "awaits-login" }
 
 export const PLAIN: ProposalMeaning = { type: "plain" }
 /** Eight bytes in base64url. */
@@ -34,15 +35,12 @@ export function proposalName(unique: string, meaning: ProposalMeaning): string {
       return `${unique}.${meaning.hash}`
     case "revoking-logout":
       return unique + REVOKING_SUFFIX
-    case "awaits-login":
-      return AWAITS_LOGIN_PREFIX + unique
   }
 }
 
 export function meaningOf(name: string): ProposalMeaning {
   const level = LEVEL.exec(name)?.[1]
   if (level !== undefined) return { type: "level", level: Number(level) }
-  if (name.startsWith(AWAITS_LOGIN_PREFIX)) return { type: "awaits-login" }
   if (name.endsWith(REVOKING_SUFFIX)) return { type: "revoking-logout" }
   const hash = TARGET.exec(name)?.[1]
   return hash === undefined ? PLAIN : { type: "target", hash }
@@ -54,7 +52,21 @@ export function levelOfProposal(name: string): number | null {
   return meaning.type === "level" ? meaning.level : null
 }
 
-/** True if the name has this level, written exactly as every release requires it. */
-export function namesLevel(name: string, level: number): boolean {
-  return name.startsWith(proposalName("", { type: "level", level }))
+/** A level counts only if it is written exactly as every release requires it. */
+export function decodeProposal(name: string): NamedProposal {
+  const level = levelOfProposal(name)
+  const isExact = level !== null && name.startsWith(proposalName("", { type: "level", level }))
+  return { name, level: isExact ? level : null }
+}
+
+type LockName = Pick<RefreshLock, "awaitsLogin" | "proposal">
+
+export function encodeLockName({ awaitsLogin, proposal }: LockName): string {
+  return awaitsLogin === true ? AWAITS_LOGIN_PREFIX + proposal : proposal
+}
+
+export function decodeLockName(name: string): LockName {
+  return name.startsWith(AWAITS_LOGIN_PREFIX)
+    ? { proposal: name.slice(AWAITS_LOGIN_PREFIX.length), awaitsLogin: true }
+    : { proposal: name }
 }
