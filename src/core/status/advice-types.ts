@@ -68,6 +68,7 @@ export interface AdviceStatus extends StageStatus {
   readonly missingScope?: string | undefined
   readonly singleGrant?: boolean | undefined
   readonly restoredFrom?: number | undefined
+  readonly ifClosed?: { readonly successors: readonly MemberId[] } | undefined
   readonly inDoubtSince?: number | null | undefined
   readonly nextAttemptAt?: number | null | undefined
 }
@@ -144,6 +145,7 @@ export type Precaution =
   | { readonly type: "fix-storage"; readonly problem: string }
   | {
       readonly type:
+        | "stay-on" // only this device may resend an in-doubt refresh
         | "invite" // the storage witness needs a second device
         | "finish-setup" // `devices` need the URL, and have to be on until the storage votes
         | "meet" // `devices` don't know the new device, and reject what it writes to the storage

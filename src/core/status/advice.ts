@@ -35,7 +35,19 @@ export function advise(status: AdviceStatus, circumstances: Circumstances = {}):
   )
   const { missingScope: scope } = status
   const grants = scope === undefined ? [] : [{ type: "grant-scope", scope } as const]
-  return { reason, storageProblem, steps, precautions: [...grants, ...precautions] }
+  const stay = owesResend(status) ? [{ type: "stay-on", devices: [] } as const] : []
+  return { reason, storageProblem, steps, precautions: [...stay, ...grants, ...precautions] }
+}
+
+/** True if the other devices get no new token before this one has made its planned resend. */
+function owesResend(status: AdviceStatus): boolean {
+  const { ifClosed, inDoubtSince, members, nextAttemptAt, suspects } = status
+  if (inDoubtSince == null || nextAttemptAt == null || ifClosed?.successors.length !== 0)
+    return false
+  return (
+    members.some(({ id, self }) => self && suspects.includes(id)) &&
+    otherDevices(status).some(isFull)
+  )
 }
 
 /**
@@ -183,7 +195,8 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
   // A resend is planned for when the lost request can't arrive any more. A takeover would race it.
   const isTooEarly = status.nextAttemptAt != null && status.takeoverAdvised !== true
   if (reason === "in_doubt" && isTooEarly) return toLogIn
-  if (reason === "in_doubt" || reason === "holder_away") return [...toLogIn, { type: "take-over" }]
+  if (reason === "in_doubt" || reason === "holder_away" || status.takeoverAdvised === true)
+    return [...toLogIn, { type: "take-over" }]
   if (toLogIn.length > 0) return toLogIn
   const holders = reason === "token_pending" ? absentHolders(status) : []
   if (holders.length > 0) return [{ type: "open-holder", devices: holders }]

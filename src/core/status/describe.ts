@@ -64,7 +64,8 @@ export interface StageDescription {
      * standby login), `fix-storage` (`storageWitness` in the status names the problem), `invite` (a
      * second device), `finish-setup` (keep the devices on), `meet` (have two devices on at once),
      * `stay-near` (the storage serves only other devices), or `remove-replaced` (an earlier
-     * installation of this device). `grant-scope` asks for a login with more permissions. Later
+     * installation of this device). `grant-scope` asks for a login with more permissions, and
+     * `stay-on` to keep this device running until it has repeated a failed refresh. Later
      * releases may add codes.
      */
     readonly code: Precaution["type"]
@@ -131,11 +132,12 @@ export function textOf(
 
 /** Says what the action depends on, or when quorate goes on if there is none. */
 function outlookOf(
-  { nextAttemptAt, since, stage, storageWitness }: AdviceStatus,
+  { nextAttemptAt, since, stage, storageWitness, takeoverAdvised }: AdviceStatus,
   { steps }: Advice,
   { action, button }: Banner,
   texts: AllStageTexts,
 ): string | null {
+  if (takeoverAdvised === true && action !== texts.takeover) return texts.takeover
   if (action === null && nextAttemptAt != null)
     return fill(texts.nextAttempt, { time: timeText(nextAttemptAt, since, "medium") })
   const needsQuorum = steps.some((step) => step.type === "log-in" && step.needsQuorum)
@@ -228,9 +230,9 @@ function detailOf(status: StageStatus, advice: Advice, texts: PageTexts): string
 
 /** A banner has room for one step. */
 function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string | null {
-  if (status.takeoverAdvised === true) return texts.takeover
   const { reason, steps } = advice
   const [first] = steps
+  if (status.takeoverAdvised === true && first?.type !== "open-holder") return texts.takeover
   if (first?.type === "take-over-unused") return texts.restoredAlone
   const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0
   const usual = reason === null ? null : texts.actions[reason]
@@ -282,6 +284,12 @@ export function describePrecaution(
 ): string {
   if (precaution.type === "add-fallback")
     return precaution.allowsStandby ? texts.standbyAdvice : texts.witnessAdvice
+  if (precaution.type === "stay-on") {
+    const { nextAttemptAt }: AdviceStatus = status
+    // The text has no seconds, so it names the minute after the resend.
+    const untilMs = (nextAttemptAt ?? 0) + 60_000
+    return fill(texts.precautions[precaution.type], { time: timeText(untilMs, status.since) })
+  }
   if (precaution.type === "grant-scope")
     return fill(texts.precautions[precaution.type], { scope: precaution.scope })
   if (precaution.type === "fix-storage") {

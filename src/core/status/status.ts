@@ -11,10 +11,12 @@
 import { meaningOfCause } from "../oauth/answers/http-status.ts"
 import { kindOfCode } from "../oauth/servers/refusals.ts"
 import type { CauseCode } from "../oauth/types.ts"
-import type { CheckedCause, OwnCause } from "../refresh/causes.ts"
+import { type CheckedCause, followsServerError, type OwnCause } from "../refresh/causes.ts"
 import { causeForDisplay } from "../refresh/failure.ts"
+import { hasKnownHistory } from "../refresh/send-count.ts"
 import { possibleTokenSenders } from "../refresh/state/members.ts"
 import { awaitsLogin } from "../refresh/state/recover.ts"
+import { REQUEST_LIFE_MS } from "../refresh/timings.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
 import type { Stage, StageCause } from "./stage.ts"
 import { EXPLAIN_MS, SILENT_MS } from "./wait.ts"
@@ -278,7 +280,7 @@ function hiddenProblem(view: StageView): StageCause {
   const { state, quorum, stopped } = view
   if (stopped) return stopCause(view)
   if (awaitsLogin(state)) return "login_awaited"
-  if (state.lock?.doubt != null) return doubtCause(state.lock.doubt)
+  if (state.lock?.doubt != null) return doubtCause(view, state.lock.doubt)
   if (state.refused !== null) return "spent_elsewhere"
   if (state.misconfigured !== null) return state.misconfigured.cause
   if (view.gotImpossibleState === true) return "false_state"
@@ -290,14 +292,20 @@ function hiddenProblem(view: StageView): StageCause {
   return state.lastFailure ?? (isHeld ? "earlier_request" : null)
 }
 
-/** If the server's own response put the refresh in doubt, it is not shown as a lost response. */
-function doubtCause({ askedMs, cause }: InDoubtRefresh): string {
+/**
+ * If the server's own response put the refresh in doubt, it is not shown as a lost response. But a
+ * server that was unavailable isn't blamed for the wait while only the holder is missing.
+ */
+function doubtCause({ reachable, state }: StageView, doubt: InDoubtRefresh): string {
+  const { askedMs, cause } = doubt
+  if (followsServerError(doubt) && !possibleTokenSenders(state).every(reachable)) return "in_doubt"
   const meaning = meaningOfCause(cause)
   const isAnswer = ANSWERS.has(cause) || (meaning !== null && meaning !== "server-failed")
   return isAnswer && askedMs === undefined ? cause : "in_doubt"
 }
 
 const ANSWERS: ReadonlySet<CauseCode> = new Set([
+  "bot_challenge",
   "captive_portal",
   "http_511",
   "invalid_target",
@@ -342,16 +350,29 @@ function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): DerivedSta
   return stageNow(isEnded ? "relogin" : "connecting", cause)
 }
 
-/**
- * Only a member that is up to date, and reaches all that may have a newer pair, advises a takeover.
- */
+/** Only a member that is up to date advises a takeover. */
 function stageInDoubt(view: StageView, doubt: InDoubtRefresh, endsMs: number): DerivedStage {
-  const derived = stageWhileWaiting(view, doubtCause(doubt), endsMs)
-  const { caughtUp, quorum, reachable, state, takeoverFromMs, wallMs } = view
-  const isInformed = quorum && caughtUp && possibleTokenSenders(state).every(reachable)
-  if (takeoverFromMs === undefined || !isInformed || derived.stage !== "connecting") return derived
-  if (wallMs >= takeoverFromMs) return { ...derived, takeoverAdvised: true }
-  return { ...derived, untilMs: Math.min(derived.untilMs ?? Infinity, takeoverFromMs) }
+  const derived = stageWhileWaiting(view, doubtCause(view, doubt), endsMs)
+  const fromMs = view.quorum && view.caughtUp ? takeoverAdvisedFromMs(view, doubt, derived) : null
+  if (fromMs === null) return derived
+  if (view.wallMs >= fromMs) return { ...derived, takeoverAdvised: true }
+  return { ...derived, untilMs: Math.min(derived.untilMs ?? Infinity, fromMs) }
+}
+
+/**
+ * A holder that can't be reached may have a newer pair, unless the server has answered it with an
+ * error. It may also be running elsewhere, so the takeover waits until its resend is overdue.
+ */
+function takeoverAdvisedFromMs(
+  { reachable, state, takeoverFromMs }: StageView,
+  doubt: InDoubtRefresh,
+  { stage }: DerivedStage,
+): number | null {
+  if (takeoverFromMs === undefined || state.pair === null) return null
+  if (possibleTokenSenders(state).every(reachable))
+    return stage === "connecting" ? takeoverFromMs : null
+  if (!followsServerError(doubt) || !hasKnownHistory(doubt)) return null
+  return Math.max(takeoverFromMs, expiresAtMs(state.pair)) + REQUEST_LIFE_MS
 }
 
 /**

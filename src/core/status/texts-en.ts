@@ -241,6 +241,8 @@ export const EN = {
 export const EN_SETUP = {
   /** The other things to do in advance. */
   precautions: {
+    "stay-on":
+      "The last refresh failed, and only this device may repeat it. Keep it running until {time}, or your other devices get no new token.",
     "grant-scope": "This application needs more permissions ({scope}). Log in again to grant them.",
     invite: "The storage witness has no effect until a second device has joined.",
     "finish-setup":

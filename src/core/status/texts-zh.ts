@@ -213,6 +213,8 @@ export const ZH_HANS: typeof EN = {
 
 export const ZH_HANS_SETUP: typeof EN_SETUP = {
   precautions: {
+    "stay-on":
+      "上次刷新失败，只有这台设备可以重试。请让它运行到 {time}，否则其他设备无法获得新令牌。",
     "grant-scope": "此应用需要更多权限（{scope}）。请重新登录以授予这些权限。",
     invite: "第二台设备加入后，存储见证节点才会起作用。",
     "finish-setup":

@@ -11,6 +11,7 @@ import {
 import { nameOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import { needsUser } from "../../core/refresh/causes.ts"
 import { advise, advisesStandbyLogin } from "../../core/status/advice.ts"
+import type { Advice } from "../../core/status/advice-types.ts"
 import { describeStage, reasonOf, type StageDescription } from "../../core/status/describe.ts"
 import type { Reason } from "../../core/status/texts.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
@@ -109,6 +110,13 @@ export function loginNotCommitted(status: ClusterStatus): QuorateError {
   return retryableError("NO_QUORUM", message, hint)
 }
 
+/** Follows the action, which is to open the holder if that is away. */
+function takeoverHint({ steps }: Advice): string {
+  return steps[0]?.type === "open-holder"
+    ? "Or call `takeOver()`, at the risk of the login."
+    : "To do that, call `takeOver()`."
+}
+
 export function timedOut(status: ClusterStatus): QuorateError {
   const { cause, stage } = status
   // The status may be older than the call, and still say `ready`.
@@ -127,7 +135,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
   // If the login is about to stop, no later attempt brings a token either.
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
   const mayTakeOver = advice.steps.some(({ type }) => type === "take-over-unused")
-  const advised = status.takeoverAdvised === true ? "To do that, call `takeOver()`." : null
+  const advised = status.takeoverAdvised === true ? takeoverHint(advice) : null
   const takeover = mayTakeOver ? TAKEOVER_HINT : null
   const standby = advisesStandbyLogin(advice).now ? STANDBY_HINT : null
   const isLost = advice.steps.some(({ type }) => type === "find-devices")

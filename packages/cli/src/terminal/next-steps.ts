@@ -145,6 +145,8 @@ function commandFor(precaution: Precaution): string | null {
         : "If you haven't yet, run `quorate witness URL` there."
     case "remove-replaced":
       return `To remove it: ${precaution.devices.map((name) => `quorate remove ${shellWord(name)}`).join("; ")}`
+    case "stay-on":
+      return "`quorate up` does that in the background."
     case "grant-scope":
       return "Run `quorate login`."
     case "stay-near":
