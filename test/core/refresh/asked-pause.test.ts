@@ -102,3 +102,15 @@ test("no network and no user brings an attempt forward if the server named the t
   const at = { now: HOUR_MS, wall: ANSWERED_MS + HOUR_MS }
   expect(times.heldUntil(refused, at, true)).toBe(5 * HOUR_MS)
 })
+
+test("a boot restarts a delay that the server asked for, but not the backoff after a rejection", () => {
+  const wall = ANSWERED_MS + 48 * HOUR_MS
+  const heldMs = (after: ClusterState) =>
+    new RetryTimes("a.1", 0).heldUntil(after, { now: 0, wall, knownSinceMs: Infinity })
+  const refusals = { attempts: 9, reason: "place", networks: [], isOlder: false } as const
+  const misconfigured = { cause: "invalid_client", atMs: ANSWERED_MS }
+
+  expect(heldMs(pausedState(HOUR_MS))).toBe(HOUR_MS)
+  expect(heldMs(pausedState(HOUR_MS, { cause: "http_403", refusals }))).toBeNull()
+  expect(heldMs({ ...state(LOGIN), misconfigured })).toBeNull()
+})

@@ -150,7 +150,12 @@ export class RetryTimes {
     // machines with many networks.
     if (failureDetails?.refusals === undefined) return at.now + (pausedUntilMs - at.wall)
     const network = this.#options.network?.() ?? null
-    const refusedMs = refusedUntilMs(state, { force, network, nowMs: at.wall, pausedUntilMs })
+    const isOwnBackoff = retry !== null && !failureDetails.refusals.isOlder
+    const untilMs = isOwnBackoff
+      ? this.#rejectedAtMs(retry.notBeforeMs - retry.delayMs, at) + retry.delayMs
+      : pausedUntilMs
+    const view = { force, network, nowMs: at.wall, pausedUntilMs: untilMs }
+    const refusedMs = refusedUntilMs(state, view)
     // If the server named a time itself, no device asks it sooner.
     return at.now + (Math.max(refusedMs ?? pausedUntilMs, askedUntilMs) - at.wall)
   }
@@ -158,8 +163,16 @@ export class RetryTimes {
   /** The server rejects the client. That may have been a fault of the server, so try each hour. */
   #heldByRefusedClient({ misconfigured }: ClusterState, at: ClockReadings): number {
     if (misconfigured === null) return -Infinity
-    const refusedMs = correctedTime(misconfigured.atMs, this.#heard.failureMs, at)
+    const refusedMs = this.#rejectedAtMs(misconfigured.atMs, at)
     return at.now + (refusedMs + HOUR_MS - at.wall)
+  }
+
+  /**
+   * Unlike {@link correctedTime}, this believes a date from before the machine's start. An early
+   * attempt after a rejection is harmless, but each boot would begin a long backoff again.
+   */
+  #rejectedAtMs(loggedMs: number, at: ClockReadings): number {
+    return Math.min(loggedMs, at.wall - (at.now - this.#heard.failureMs))
   }
 
   /** When the server asked for the delay, by the server's time. */
