@@ -32,7 +32,7 @@ function member(): {
   const proposer = { name: () => "name", propose: () => void events.push("propose") }
   const effectRunner = new EffectRunner({
     ...shared,
-    lockWatch: { starting: () => null, proposing: () => {} },
+    lockWatch: { mayStartRefresh: true, starting: () => null, proposing: () => {} },
     sender,
     proposer,
   } as unknown as EffectRunnerOptions)
