@@ -240,6 +240,7 @@ function withChange(
     ...own,
     settings: changedSettings(change, parsed, own.settings),
     clientSecret: parsed.clientSecret ?? own.clientSecret,
+    ...(parsed.endpoints && { endpoints: parsed.endpoints }),
     ...(change.replayPolicy !== undefined && { isPolicyOpen: false }),
   }
 }

@@ -69,7 +69,8 @@ function agreedSettings({ entries, state }: SavedLog): ProviderSettings | undefi
   return all.findLast((settings) => isSameClient(settings, all[0] ?? settings))
 }
 
-function movedClient(
+/** Returns the client of the saved login, if the log names another one. */
+export function movedClient(
   { stateDb }: ProfileDirectory,
   sealed: AtRestCipher,
 ): ClientIdentity | undefined {

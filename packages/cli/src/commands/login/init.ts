@@ -7,12 +7,14 @@ import { isDeepStrictEqual } from "node:util"
 
 import { type QuorateError, isQuorateError, usageError, withErrorMessage } from "#base/errors"
 import { shellWord, withoutPasteMarks } from "#base/typed"
+import { isSameClient } from "#oauth/provider"
 import { type InferredSetting, inferredServerSettings } from "#oauth/servers/taken-facts"
 import { keyLocation } from "#admin/key"
 import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
 import { isUntouched, recreateCluster } from "#admin/unused-profile"
 import {
   hostLock,
+  movedClient,
   parseSessionOptions,
   type Profile,
   savedProfile,
@@ -111,6 +113,11 @@ export async function setUpClient(context: Context, options: InitOptions): Promi
   if (earlier === null) {
     const profile = await whileLocked(directory, settings, setUp)
     return { profile, note: "set up", created: true }
+  }
+  const moved = movedClient(directory, earlier.atRest)
+  if (moved && settings.provider && isSameClient(moved, settings.provider.settings)) {
+    await withSession(context, (session) => session.setProvider(provider))
+    return { profile: earlier, note: "this device uses these settings now", created: false }
   }
   const before = earlier.record.provider
   const { endpoints } = settings.provider ?? {}
