@@ -65,7 +65,7 @@ import type {
   Session,
   Token,
 } from "./types.ts"
-import { waitUntilCaughtUp } from "./status/wait-for-status.ts"
+import { waitForThirdVote, waitUntilCaughtUp } from "./status/wait-for-status.ts"
 import { waitForFirstVotes, waitForWitness } from "./devices/witness-setup.ts"
 
 export interface SessionDependencies extends TokenSessionParts, ProviderDependencies {
@@ -381,6 +381,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const { signal } = this.#closing
     await waitUntilCaughtUp(this, end.joiner, signal)
       .then(() => waitForFirstVotes(this, signal))
+      .then(() => waitForThirdVote(this, signal))
       // The waits fail only if the session is closed.
       .catch(() => {})
     if (signal.aborted) return end

@@ -126,3 +126,19 @@ test("a failed setup is described by its cause, in each language and in an IPC c
   ])
   expect(describeError(typo, stageTexts("zh-CN")).detail).not.toMatch(/[a-z]/)
 })
+
+test("three devices vote when the last invitation has completed", { tags: "full" }, async () => {
+  const { session } = await loggedIn(await server(), { cluster: { listen } })
+  await addDevice(session, "laptop")
+  const invitation = await session.invite()
+  await open({
+    profile: directory(),
+    name: "studio",
+    ticket: invitation.ticket,
+    cluster: { listen },
+  })
+
+  await invitation.completed()
+
+  expect(session.status().members.map(({ role }) => role)).toEqual(["voter", "voter", "voter"])
+})

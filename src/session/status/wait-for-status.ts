@@ -83,3 +83,17 @@ export async function waitUntilCaughtUp(
     await pause(LOOK_MS, undefined, { signal })
   }
 }
+
+/** A device gets its vote once it has run for ten seconds. The rest is for a slow machine (ms). */
+const THIRD_VOTE_MS = 20_000
+
+/** Three devices survive the loss of any one only when all of them vote. */
+export async function waitForThirdVote(
+  session: Pick<Session, "status">,
+  signal: AbortSignal,
+): Promise<void> {
+  await waitUntil(session, signal, THIRD_VOTE_MS, ({ members }) => {
+    const mayVote = members.every((one) => one.connected && one.capability === "full")
+    return members.length !== 3 || !mayVote || members.every(({ role }) => role === "voter")
+  })
+}
