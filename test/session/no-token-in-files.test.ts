@@ -26,7 +26,8 @@ function files(profile: string): readonly (readonly [name: string, bytes: Buffer
 }
 
 test("a token is in no file of the profile, and in no event, status or error", async () => {
-  const as = await server()
+  // With this lifetime, no committer waits for the resend.
+  const as = await server({ accessTokenTtlSeconds: 3_600 })
   const { session, profile, refreshToken } = await loggedIn(as)
   const said: unknown[] = [session.status()]
   const tokens = [(await session.getToken()).accessToken]

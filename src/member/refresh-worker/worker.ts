@@ -23,7 +23,7 @@ import type { Journal } from "../../core/ports/refresh-worker.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { PreopenedConnection } from "../../core/ports/token-endpoint.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
-import { hasUnmarkedResponse } from "../compat/unmarked-response.ts"
+import { hasUnmarkedResponse } from "./compat/unmarked-response.ts"
 import {
   encodePipeMessage,
   type FromRefreshWorker,

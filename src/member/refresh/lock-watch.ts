@@ -132,11 +132,11 @@ export class LockWatch {
 
   #owesOutcome(): boolean {
     const { planner, self, stateMachine } = this.#options
-    const { lock, provider } = stateMachine.state
-    if (this.#proposing.size > 0 || planner.hasUnreportedAttempt) return true
-    if (lock?.holder === self && lock.doubt === null) return true
+    const { lock, pair, provider } = stateMachine.state
+    if (this.#proposing.size > 0) return true
+    if (lock?.holder === self && (lock.doubt === null || planner.hasUnreportedAttempt)) return true
     const usesTokenUp = provider?.settings.replayPolicy.type !== "multi-use"
-    return usesTokenUp && (planner.isSendingWithoutLock || planner.hasUncommittedResult)
+    return usesTokenUp && (planner.isSendingWithoutLock || planner.hasSuccessorOf(pair))
   }
 
   /** Also sets a timer for the moment at which the result changes. */

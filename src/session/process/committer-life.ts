@@ -35,6 +35,8 @@ export interface CommitterMember {
   readonly coordinator: Pick<Coordinator, "close" | "status" | "used">
   /** The number of IPC clients. 0 unless the committer is the primary process. */
   readonly clients: () => number
+  /** True while one of them waits for the result of a command. */
+  readonly isAnswering?: () => boolean
 }
 
 /** The longest life, in ms. It leaves the last resend a minute for its response and the commit. */
@@ -76,9 +78,11 @@ export async function runCommitter(options: CommitterOptions): Promise<void> {
     },
   }
 
-  function goesOn(): boolean {
+  const goesOn = (): boolean => hasTime() && owes()
+
+  function hasTime(): boolean {
     if (isEnding()) endsAtMs = Math.min(endsAtMs, clock.nowMs() + COMMITTER_ENDING_MS)
-    return owes() && clock.nowMs() < endsAtMs
+    return clock.nowMs() < endsAtMs
   }
 
   /** Resolves when the committer is done, or another process should be the primary. */
@@ -99,6 +103,8 @@ export async function runCommitter(options: CommitterOptions): Promise<void> {
     member = await open(role)
     try {
       await serve(member)
+      // A command such as a logout may itself have settled what the device owed.
+      while (member.isAnswering?.() === true && hasTime()) await pause(clock, LOOK.minMs)
     } finally {
       await member.coordinator.close()
     }

@@ -198,7 +198,11 @@ export async function openAsCommitter(
     log: null,
   })
   await election.take()
-  return { coordinator: election.coordinator, clients: () => election.clients }
+  return {
+    coordinator: election.coordinator,
+    clients: () => election.ipc?.clients ?? 0,
+    isAnswering: () => election.ipc?.isAnswering === true,
+  }
 }
 
 async function loadInviteCode(): Promise<typeof InvitePart> {

@@ -9,6 +9,7 @@ import { isQuorateError, QuorateError } from "../../core/base/errors.ts"
 import { randomBetween, type Random } from "../../core/base/random.ts"
 import { networkSettings } from "../../io/machine/caller-settings.ts"
 import { connectToPrimary, type IpcLink } from "../../io/machine/ipc/client-socket.ts"
+import type { IpcServer } from "../../io/machine/ipc/primary-socket.ts"
 import { findProcessesWithFileOpen } from "../../io/machine/lock-holder.ts"
 import { machineLock } from "../../io/machine/lock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
@@ -28,8 +29,7 @@ import { PrimaryProxy } from "./failover.ts"
 export interface PrimaryMember {
   readonly coordinator: Coordinator
   readonly memberPort?: MemberPort | undefined
-  /** The number of its IPC clients. */
-  readonly clients?: () => number
+  readonly ipc?: Pick<IpcServer, "clients" | "isAnswering">
   /** Closes the socket, then the member, then the lock. */
   close(): Promise<void>
 }
@@ -141,9 +141,9 @@ export class PrimaryElection {
     return this.#currentRole?.role ?? null
   }
 
-  /** The number of IPC clients that this process serves. */
-  get clients(): number {
-    return this.#currentRole?.clients?.() ?? 0
+  /** Undefined unless this process is the primary process. */
+  get ipc(): PrimaryMember["ipc"] {
+    return this.#currentRole?.ipc
   }
 
   /** Undefined unless this process is the primary process. */

@@ -149,7 +149,7 @@ async function serve(
     const stay = followMachine(coordinator)
     return {
       coordinator,
-      clients: () => ipcClients.clients,
+      ipc: ipcClients,
       close: async () => {
         stay()
         const { directory } = profile

@@ -32,7 +32,7 @@ function open(url: string, HOME: string, env: NodeJS.ProcessEnv = {}) {
     closing: closing.signal,
     env: { HOME, PATH: process.env["PATH"], GIT_CONFIG_NOSYSTEM: "1", ...env },
   })
-  return { limit, storage }
+  return { closing, limit, storage }
 }
 
 function program(folder: string, name: string, script: string): string {
@@ -64,6 +64,18 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
       expect(server.connections).toBe(1)
     },
   )
+
+  test("closing the storage ends its connection, without waiting until that is idle", async () => {
+    const { folder, server } = await host()
+    const log = join(folder, "log")
+    const GIT_SSH = program(folder, "ssh", `${server.command} "$@" 2>>${log}`)
+    const { closing, storage } = open(server.url, folder, { GIT_SSH })
+    await storage.swap(null, randomBytes(8))
+
+    closing.abort()
+
+    expect(readFileSync(log, "utf8")).toContain("Exit request sent")
+  })
 
   test("a dead connection blocks one call, even if the user's configuration shares it", async () => {
     const { folder, server } = await host()

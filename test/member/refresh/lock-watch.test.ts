@@ -8,7 +8,13 @@ function watching(isArmed = false) {
     arm: () => void (watchdog.isArmed = true),
     disarm: () => void (watchdog.isArmed = false),
   }
-  const planner = { dueMs: null as number | null, isInUse: false, resendAt: () => planner.dueMs }
+  const planner = {
+    dueMs: null as number | null,
+    isInUse: false,
+    hasSuccessor: false,
+    hasSuccessorOf: () => planner.hasSuccessor,
+    resendAt: () => planner.dueMs,
+  }
   const timers: number[] = []
   const clock = { nowMs: () => 0, timer: (atMs: number) => (timers.push(atMs), () => {}) }
   const state: { provider?: object; lock: object | null } = { lock: null }
@@ -98,10 +104,13 @@ test.for([
 test.for([
   ["hasUnreportedAttempt", "strict", true],
   ["isSendingWithoutLock", "strict", true],
-  ["hasUncommittedResult", "strict", true],
-  ["hasUncommittedResult", "multi-use", false],
+  ["hasSuccessor", "strict", true],
+  ["hasSuccessor", "multi-use", false],
+  // The journal's copy of a pair can arrive after its commit, and stays until the next pair.
+  ["hasUncommittedResult", "strict", false],
 ] as const)("%s with the policy %s arms the watchdog: %s", ([fact, type, isArmed]) => {
   const { planner, state, watch, watchdog } = watching()
+  state.lock = { holder: "a", doubt: {} }
   state.provider = { settings: { replayPolicy: { type } } }
   Object.assign(planner, { [fact]: true, isInUse: true })
 

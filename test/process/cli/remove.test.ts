@@ -39,7 +39,8 @@ test(
   "`reset` keeps a device whose refresh is in doubt, and says to wait",
   { tags: "long" },
   async () => {
-    const one = await lab({ dropReplyAfterCommit: 1 })
+    // With this lifetime, no committer waits for the resend.
+    const one = await lab({ accessTokenTtlSeconds: 3_600, dropReplyAfterCommit: 1 })
     const { phone } = await deskAndPhone(one)
     const refresh = one.start("token", "--force", ...phone.at)
     const cause = async (): Promise<unknown> =>

@@ -156,6 +156,7 @@ test("a hardened Electron application without runProgram sends its own requests,
   // The key was made before the application was hardened.
   await expect(started.openWithItsKey(before, at.provider)).rejects.toThrow("runAsNode is off")
   await started.openWithItsKey(at.profile, at.provider)
+  await expect.poll(() => started.status()).toMatchObject({ courier: "inline" })
   await started.login(at.server)
   expect((await started.token({ mode: "force" })).generation).toBe(2)
 

@@ -196,7 +196,10 @@ async function startVictim({ build, ending, key, moment }: Case, profile: string
   const refresh = async (): Promise<void> => {
     if (isMember) {
       void client.getToken({ mode: "force" }).catch(() => {})
-      await expect.poll(() => log, { interval: 1 }).toContain("a newer token is needed")
+      await vi.waitUntil(() => log.includes("a newer token is needed"), {
+        interval: 1,
+        timeout: TOKEN_MS,
+      })
     }
     // The client must not become the next primary process. The member goes on without it.
     await client.close()
@@ -262,6 +265,12 @@ for (const one of [...CASES, ...KEY_CASES]) {
   )
 }
 
+async function untilStorageFails(profile: string): Promise<void> {
+  const client = await open({ profile })
+  await expect.poll(() => client.status().storageWitness).toBe("not_found")
+  await client.close()
+}
+
 /** Ends an application whose request is at the server, and whose storage has just gone. */
 async function endWithoutStorage(ending: Case["ending"]) {
   const moment = "the request is at the server"
@@ -282,9 +291,7 @@ async function endWithoutStorage(ending: Case["ending"]) {
 
 test("a committer that can't reach the storage tries again", { tags: "full" }, async () => {
   const { as, other, restoreStorage, victim } = await endWithoutStorage("SIGKILL")
-  const client = await open({ profile: victim })
-  await expect.poll(() => client.status().storageWitness).toBe("not_found")
-  await client.close()
+  await untilStorageFails(victim)
 
   restoreStorage()
 
@@ -293,6 +300,54 @@ test("a committer that can't reach the storage tries again", { tags: "full" }, a
   expect(await session.getToken({ mode: "force" })).toMatchObject({ generation: 3 })
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
 })
+
+test(
+  "a committer reaches the storage with the application's variables",
+  { tags: "full" },
+  async () => {
+    const moment = "the request is at the server"
+    const one = { cluster: "git", build: "installed", moment, ending: "SIGKILL" } as const
+    const as = await server({ delayBeforeCommitMs: Infinity })
+    const { repository, victim } = await devicesOf(one, as)
+    const hook = `#!/bin/sh\n[ "$GH_TOKEN" = secret ]\n`
+    writeFileSync(join(repository, "hooks/pre-receive"), hook, { mode: 0o700 })
+    vi.stubEnv("GH_TOKEN", "secret")
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const { end, exited, refresh } = await startVictim(one, victim)
+    await refresh()
+    await expect.poll(() => as.counters().inFlight).toBe(1)
+
+    end()
+    await exited
+    letAnswer(as)
+
+    await untilUnused(victim)
+    expect(existsSync(join(victim, "refreshing"))).toBe(false)
+  },
+)
+
+test(
+  "a committer that has only a proposed lock tries the storage again",
+  { tags: "full" },
+  async () => {
+    const moment = "the lock is being pushed"
+    const one = { cluster: "git", build: "installed", moment, ending: "SIGKILL" } as const
+    const { repository, victim } = await devicesOf(one, await server())
+    const { end, exited, refresh } = await startVictim(one, victim)
+    const [away, primaries] = [join(directory(), "away"), primariesSoFar(victim)]
+    await Promise.all([holdNextPush(repository), refresh()])
+    renameSync(repository, away)
+    end()
+    await exited
+    await expect.poll(() => primariesSoFar(victim)).toBeGreaterThan(primaries)
+    await untilStorageFails(victim)
+
+    renameSync(away, repository)
+
+    await untilUnused(victim)
+    expect(existsSync(join(victim, "refreshing"))).toBe(false)
+  },
+)
 
 test("a committer that finds no quorum doesn't hold up a shutdown", { tags: "full" }, async () => {
   const { victim } = await endWithoutStorage("shutdown")

@@ -8,6 +8,7 @@ import { expect, test, vi } from "vitest"
 
 import { refreshWorkersOf, processesRunning, servantsOf } from "../../../cluster/processes.ts"
 import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
+import { untilUnused } from "../../helpers/folders.ts"
 import { lab, objectOf } from "../cli/quorate.ts"
 import {
   letAnswer,
@@ -61,6 +62,7 @@ test(
     await vi.waitFor(async () => expect((await readCachedToken(at.profile))?.generation).toBe(2), {
       interval: 50,
     })
+    await untilUnused(at.profile)
     expect(at.server.counters()).toMatchObject(ONE_POST)
   },
 )

@@ -13,7 +13,14 @@ async function committer(policy: RefreshPolicy | null = DEFAULT_REFRESH_POLICY) 
   vi.useFakeTimers({ now: 0 })
   onTestFinished(() => void vi.useRealTimers())
   const timer: Clock["timer"] = (atMs, fire) => (setTimeout(fire, atMs - Date.now()), () => {})
-  const facts = { owes: true, isEnding: false, quorum: true, clients: 0, cause: "in_doubt" }
+  const facts = {
+    owes: true,
+    isAnswering: false,
+    isEnding: false,
+    quorum: true,
+    clients: 0,
+    cause: "in_doubt",
+  }
   const seen = { isOpen: false, isUsed: false, hasEnded: false }
   const held = { holder: "a", inDoubtSince: 0, members: [{ id: "a", self: true }] }
   const coordinator = {
@@ -30,7 +37,7 @@ async function committer(policy: RefreshPolicy | null = DEFAULT_REFRESH_POLICY) 
     async open(role) {
       opened.resolve(role)
       seen.isOpen = true
-      return { coordinator, clients: () => facts.clients }
+      return { coordinator, clients: () => facts.clients, isAnswering: () => facts.isAnswering }
     },
   }).then(() => (seen.hasEnded = true))
   const after = (ms: number) => vi.advanceTimersByTimeAsync(ms).then(() => seen)
@@ -70,6 +77,16 @@ test("a committer serves an application while it has a quorum, and otherwise yie
 
   expect(await after(6_000)).toMatchObject({ isOpen: false, hasEnded: false })
   expect(await after(2_000)).toMatchObject({ isOpen: true })
+})
+
+test("a committer answers the command that has ended its work", async () => {
+  const { after, facts } = await committer()
+  Object.assign(facts, { clients: 1, isAnswering: true, owes: false })
+  expect(await after(3_000)).toMatchObject({ isOpen: true })
+
+  facts.isAnswering = false
+
+  expect(await after(100)).toMatchObject({ hasEnded: true })
 })
 
 test("without the application's policy, a committer neither resends nor serves", async () => {

@@ -64,6 +64,8 @@ const NEWS_MS = 100
 export interface IpcServer {
   /** How many IPC clients have been welcomed and are still connected. */
   readonly clients: number
+  /** True while one of them waits for the result of a call. */
+  readonly isAnswering: boolean
   /** Removes the socket and ends every connection. Has no effect if it is already closed. */
   close(): Promise<void>
 }
@@ -116,6 +118,9 @@ export async function serveProfile(
   return {
     get clients() {
       return primary.clients
+    },
+    get isAnswering() {
+      return primary.isAnswering
     },
     close,
   }
@@ -196,6 +201,10 @@ class PrimaryServer {
     let ipcClients = 0
     for (const { welcomed } of this.#connections) if (welcomed) ipcClients += 1
     return ipcClients
+  }
+
+  get isAnswering(): boolean {
+    return [...this.#connections].some(({ waiting }) => waiting > 0)
   }
 
   connected(socket: Socket): void {

@@ -5,10 +5,10 @@
  * Last release that needs this: 0.9.0.
  */
 
-import type { AttemptKey } from "../../core/refresh/types.ts"
-import { isLockFree } from "../../io/machine/lock.ts"
-import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
-import type { RefreshWorkerSetup } from "../refresh-worker/pipe-messages.ts"
+import type { AttemptKey } from "../../../core/refresh/types.ts"
+import { isLockFree } from "../../../io/machine/lock.ts"
+import { sqliteJournal } from "../../../io/storage/sqlite-journal.ts"
+import type { RefreshWorkerSetup } from "../pipe-messages.ts"
 
 /** @param last the attempt that last got a response. */
 export function hasUnmarkedResponse(setup: RefreshWorkerSetup, last: AttemptKey | null): boolean {
