@@ -306,13 +306,16 @@ const AROUND = `
 import type { Session } from "quorate"
 declare global {
   const session: Session
-  const powerMonitor: { on(event: "suspend" | "resume", listener: () => void): void }
+  type Preventable = (event: { preventDefault(): void }) => void
+  const powerMonitor: { on(event: "suspend" | "resume" | "shutdown", listener: Preventable): void }
+  const mainWindow: { on(event: "query-session-end", listener: Preventable): void; show(): void }
   const app: {
     setAsDefaultProtocolClient(scheme: string): void
     requestSingleInstanceLock(): boolean
     on(event: "open-url", listener: (event: object, url: string) => void): void
     on(event: "second-instance", listener: (event: object, argv: string[]) => void): void
-    once(event: "before-quit", listener: (event: { preventDefault(): void }) => void): void
+    on(event: "before-quit", listener: Preventable): void
+    getPath(name: "userData"): string
     quit(): void
     whenReady(): Promise<void>
   }

@@ -4,7 +4,15 @@
 // files, and not where they were built.
 
 import { execFileSync } from "node:child_process"
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -48,6 +56,30 @@ const ENTRY = `
   import { runProgram } from "quorate/program"
   if (!process.env.ALONE) await runProgram()
   await import("./main.mjs")
+`
+const WITH_SAFE_STORAGE = `
+  import { openSession } from "quorate"
+  import { safeStorageKey } from "quorate/electron"
+
+  const { ISSUER: issuer, QUORATE_PROFILE: profile, TOKENS } = process.env
+  const encryptString = (text) => Buffer.from("v11" + text)
+  const decryptString = (sealed) => String(sealed).slice(3)
+  const key = safeStorageKey({ isEncryptionAvailable: () => true, encryptString, decryptString })
+  openSession({ profile, key, provider: { issuer, clientId: "quorate-public" } }).then(async (session) => {
+    await session.login(JSON.parse(TOKENS))
+    await session.getToken({ mode: "force" })
+  })
+`
+/** Builds both main files with the settings that Electron Forge 7.11's Vite plugin adds. */
+const AS_FORGE = `
+  import { builtinModules } from "node:module"
+  import entry from "./vite.entry.config.mjs"
+  const [, , outDir, vite] = process.argv
+  const { build, mergeConfig } = await import(vite)
+  const rollupOptions = { external: builtinModules.flatMap((name) => [name, "node:" + name]) }
+  const forge = { configFile: false, resolve: { conditions: ["node"] }, build: { outDir, emptyOutDir: false, minify: true, rollupOptions } }
+  const lib = { entry: "src/main.js", formats: ["cjs"], fileName: () => "main.js" }
+  for (const own of [entry, { build: { lib } }]) await build(mergeConfig(forge, own))
 `
 
 /**
@@ -111,6 +143,11 @@ function byEsbuild(to: string, ...options: readonly string[]): void {
   run(join(BIN, "esbuild"), "--bundle", "--platform=node", "--log-level=error", to, ...options)
 }
 
+/** Replaces the warning about the packaging by what it says is missing. */
+function shortened(stderr: string): string {
+  return stderr.replace(/^.*\[QUORATE_PACKAGING\].* has (no [a-z ]+),.*\n\(Use .*\n/, ", $1")
+}
+
 /** The application does not call `runProgram`. */
 const ALONE = { ALONE: "1" }
 
@@ -134,7 +171,7 @@ async function outputAfterKill(
   const next = await vi.waitFor(async () => {
     const { stderr, stdout } = await one.run("refresh-if-needed")
     expect(stdout).not.toMatch(/^1 /)
-    return stdout + stderr
+    return stdout + shortened(stderr)
   })
   expect(one.server.counters()).toMatchObject({ posts: 1, refreshes: 1, tokensSentTwice: 0 })
   expect(existsSync(trap)).toBe(false)
@@ -149,7 +186,7 @@ async function refreshedAlone(...command: readonly [string, ...string[]]): Promi
   one.environment = ALONE
   const { stderr, stdout } = await one.run("force")
   expect(existsSync(trap)).toBe(false)
-  return stdout + stderr
+  return stdout + shortened(stderr)
 }
 
 /**
@@ -163,7 +200,7 @@ async function outputOf(main: string): Promise<readonly string[]> {
   const { stderr, stdout } = await one.run()
   return [await outputAfterKill(one.command, ALONE), stdout + stderr]
 }
-const EXPECTED = ["2 process", "PostgreSQL needs the package pg"]
+const EXPECTED = ["2 process, no committer", "PostgreSQL needs the package pg"]
 
 test.each(FORMATS)(
   "a bundle of esbuild (%s) keeps its login if it is killed during a refresh, and names a missing package",
@@ -197,7 +234,7 @@ test("a bundle that an editor loads into its own process keeps its login if it i
   writeFileSync(join(to, "editor.cjs"), editor)
 
   expect(await outputAfterKill([process.execPath, join(to, "editor.cjs")], { EDITOR: "1" })).toBe(
-    "2 process",
+    "2 process, no committer",
   )
 })
 
@@ -208,7 +245,7 @@ test("an Electron application in an archive is its own refresh worker; without r
   rmSync(to, { recursive: true })
 
   expect(await outputAfterKill([executable])).toBe("2 process")
-  expect(await refreshedAlone(executable)).toBe("2 inline")
+  expect(await refreshedAlone(executable)).toBe("2 inline, no refresh worker")
 })
 
 test("a bundled Electron application without runProgram keeps its login if it is killed during a refresh and its executable runs as Node", async () => {
@@ -216,7 +253,8 @@ test("a bundled Electron application without runProgram keeps its login if it is
   byEsbuild("main.mjs", "--format=esm", `--outfile=${join(to, "main.mjs")}`)
   const { executable, windows } = packaged(to, join(to, "main.mjs"), true)
 
-  expect(await outputAfterKill([executable], ALONE)).toBe("2 process")
+  // The warning is about the day when the fuse is turned off.
+  expect(await outputAfterKill([executable], ALONE)).toBe("2 process, no refresh worker")
   // The refresh worker has opened no window of the application.
   expect(windows().map((one) => one.split(" ").at(-1))).not.toContain("--no-sandbox")
 })
@@ -237,6 +275,35 @@ test("an Electron application whose main file is CommonJS reports that it cannot
   })
   expect(windows()).toHaveLength(1)
 })
+
+test(
+  "with the Electron guide's recipe, a committer finishes the refresh of a CommonJS bundle that keeps its own key",
+  { tags: "full" },
+  async () => {
+    const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/electron.md"), "utf8")
+    mkdirSync(join(source, "src"))
+    for (const [, name = "", text = ""] of guide.matchAll(/```js\n\/\/ (\S+)\n([^`]+)/g))
+      writeFileSync(join(source, name), text)
+    writeFileSync(join(source, "src/main.js"), WITH_SAFE_STORAGE)
+    writeFileSync(join(source, "forge.mjs"), AS_FORGE)
+    const to = place("forge")
+    run(process.execPath, "forge.mjs", to, import.meta.resolve("vite"))
+    const { executable, windows } = packaged(to, join(to, "entry.mjs"))
+    const one = await lab(HOLD_ANSWERS)
+    one.command = [executable]
+    one.environment = { ISSUER: one.server.issuer, TOKENS: JSON.stringify(await one.server.mint()) }
+    const started = one.start()
+    await vi.waitFor(() => expect(one.server.counters().inFlight).toBe(1))
+
+    started.process.kill("SIGKILL")
+    expect(await started.ended).toMatchObject({ stderr: "" })
+    letAnswer(one.server)
+
+    await expect.poll(() => existsSync(join(one.profile, "refreshing"))).toBe(false)
+    expect(one.server.counters()).toMatchObject({ posts: 1, refreshes: 1 })
+    expect([windows().length, existsSync(join(one.profile, "key"))]).toEqual([1, false])
+  },
+)
 
 describe("with tools of the registry", { tags: "full" }, () => {
   const tools = place("tools")
@@ -284,6 +351,6 @@ describe("with tools of the registry", { tags: "full" }, () => {
     )
 
     expect(await outputAfterKill([executable])).toBe("2 process")
-    expect(await refreshedAlone(executable)).toBe("2 inline")
+    expect(await refreshedAlone(executable)).toBe("2 inline, no refresh worker")
   })
 })
