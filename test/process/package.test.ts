@@ -150,7 +150,7 @@ test("a gateway of the packed package informs WebSocket clients and Prometheus a
 })
 
 /** The compiler's errors in an application that has this source, and lacks Node's types. */
-function typeErrors(source: string): string {
+function typeErrors(source: string, compilerRoot: string = ROOT): string {
   const home = join(modules, "..")
   writeFileSync(join(home, "main.mts"), source)
   const compilerOptions = { strict: true, noEmit: true, module: "nodenext", types: [] }
@@ -158,12 +158,37 @@ function typeErrors(source: string): string {
     join(home, "tsconfig.json"),
     JSON.stringify({ compilerOptions, files: ["main.mts"] }),
   )
-  const tsc = join(ROOT, "node_modules/typescript/bin/tsc")
+  const tsc = join(compilerRoot, "node_modules/typescript/bin/tsc")
   return spawnSync(process.execPath, [tsc, "-p", home], { encoding: "utf8" }).stdout
 }
 
 test("the packed types compile without Node's types", () => {
   expect(typeErrors('export * from "quorate"')).toBe("")
+})
+
+const WITHOUT_PROFILE = `
+  import { openSession } from "quorate"
+  void openSession({ provider: { issuer: "https://login.example.com", clientId: "app" } })
+`
+
+test("the type error for a missing profile says so", () => {
+  expect(typeErrors(WITHOUT_PROFILE)).toContain("Property 'profile' is missing")
+})
+
+test("the packed types suggest replay policies, accept any string, and let comparisons narrow a cause", () => {
+  const source = `
+    import { type ClusterStatus, openSession, type ProviderOptions } from "quorate"
+    type Cause = ClusterStatus["cause"]
+    type Policy = ProviderOptions["replayPolicy"]
+    export const known: Extract<Policy, "strict"> = "strict"
+    export const narrowed = (cause: Cause): "no_quorum" | null => (cause === "no_quorum" ? cause : null)
+    export const other = (text: string): [Cause, Policy] => [text, text]
+    export const open = (options: Parameters<typeof openSession>[0]) => openSession(options)
+    void open({ follow: { path: "tokens.json" } })
+    void open({ profile: "login" })
+  `
+
+  expect(typeErrors(source)).toBe("")
 })
 
 test("the packed types accept a registry of the application's own prom-client", () => {
@@ -183,6 +208,14 @@ test("the packed types accept a registry of the application's own prom-client", 
 
 /** The newest TypeScript that still has the old `moduleResolution: node`. */
 const OLDER_TYPESCRIPT = "typescript@5.9.3"
+
+test("TypeScript 5 also names a missing profile", { tags: "full" }, () => {
+  const compiler = join(directory, "older-compiler")
+  mkdirSync(compiler)
+  expect(installed(compiler, OLDER_TYPESCRIPT)).toBe(true)
+
+  expect(typeErrors(WITHOUT_PROFILE, compiler)).toContain("Property 'profile' is missing")
+})
 
 test(
   "every moduleResolution finds the types of quorate/file and refresh-file",
