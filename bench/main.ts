@@ -9,6 +9,7 @@ import { basename } from "node:path"
 
 import { toolArguments } from "../cluster/tool-arguments.ts"
 import { coldRefreshes } from "./cold.ts"
+import { compareEvents } from "./events/compare.ts"
 import { gateways } from "./gateway.ts"
 import { idle } from "./idle.ts"
 import { kills } from "./killed.ts"
@@ -30,14 +31,14 @@ import { webServers } from "./web-servers.ts"
 const USAGE = `usage: npm run bench -- [OPTION]... [ROW]...
 
 Rows:            refresh cold stampede trace killed storage once web start rss gateway
-Only if named:   open leader idle mcp
+Only if named:   open leader idle mcp events
 
   --rounds N        how often to measure (default: 100, and fewer for slow rows)
   --warm-ups N      refresh: rounds that aren't counted (default: 10)
   --gap MS          refresh: the pause between rounds (default: 120)
   --minutes N       idle: how long to watch (default: 1)
   --processes N     stampede: measure only 2, 8 or 32 processes
-  --beside TARBALL  open, start, rss: compare with another packed release
+  --beside TARBALL  events, open, start, rss: compare with another packed release
   --write           put the results into docs/reference/benchmarks.md`
 
 const { positionals, tokens, values } = toolArguments(USAGE, {
@@ -90,9 +91,10 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   leader: () => leaders(fewer),
   idle: () => idle(Number(values.minutes)),
   mcp,
+  events: () => compareEvents(Number(values.rounds ?? 5), beside),
 }
 /** These take minutes or need the npm registry, so they run only when they are named. */
-const LONG = ["open", "leader", "idle", "mcp"]
+const LONG = ["open", "leader", "idle", "mcp", "events"]
 
 async function run(): Promise<number> {
   const names =

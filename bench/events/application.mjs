@@ -1,0 +1,15 @@
+// An application that makes the calls that `device.ts` sends. It is JavaScript, so that its start
+// doesn't include the removal of types.
+
+const [library, options] = process.argv.slice(2)
+const opening = import(library).then(({ openSession }) => openSession(JSON.parse(options)))
+
+process.on("disconnect", () => process.exit())
+process.on("message", async ({ args, method }) => {
+  try {
+    const session = await opening
+    process.send({ value: await session[method](...args) })
+  } catch ({ kind, message }) {
+    process.send({ error: { kind, message } })
+  }
+})
