@@ -1,12 +1,21 @@
 /**
  * The main process of an Electron application. It connects `../account.ts` to a page, and to the
- * events for sleep, quitting and updates.
+ * events for sleep, quitting, shutdown and updates.
  */
 
 import { hostname } from "node:os"
 import { join } from "node:path"
 
-import { app, autoUpdater, BrowserWindow, ipcMain, powerMonitor, shell } from "electron"
+import {
+  app,
+  autoUpdater,
+  BrowserWindow,
+  ipcMain,
+  powerMonitor,
+  safeStorage,
+  shell,
+} from "electron"
+import { safeStorageKey } from "quorate/electron"
 
 import { present } from "../presenter.ts"
 import { ACTIONS } from "../view.ts"
@@ -35,7 +44,8 @@ async function start() {
     hostname().slice(0, 64),
     {
       session: {
-        profile: join(app.getPath("userData"), "login"),
+        profile: join(process.env["SNAP_USER_COMMON"] ?? app.getPath("userData"), "login"),
+        key: safeStorageKey(safeStorage),
         provider: { issuer: ISSUER, clientId: "quorate-public" },
         origins: [ISSUER],
       },
@@ -54,23 +64,35 @@ async function start() {
   powerMonitor.on("suspend", () => void account.session?.suspend())
   powerMonitor.on("resume", () => account.session?.resume())
   act("open")
+  closeBeforeExit(account, window)
+}
 
-  // If a refresh is in progress, the refresh worker finishes it without the application. See
-  // `entry.mjs`.
+/** `close()` finishes a refresh in progress. After a crash, the processes of `entry.mjs` do. */
+function closeBeforeExit(account, window) {
+  let closing = null
   let isClosed = false
-  const close = async () => {
-    await account.close()
-    isClosed = true
-  }
-  app.on("window-all-closed", () => app.quit())
-  app.on("before-quit", (event) => {
+  let isRestarting = false
+  const close = () => (closing ??= account.close().finally(() => (isClosed = true)))
+  const quit = (event) => {
     if (isClosed) return
     event.preventDefault()
     void close().finally(() => app.quit())
-  })
+  }
+  app.on("window-all-closed", () => app.quit())
+  app.on("before-quit", quit)
+  // A shutdown may come without `before-quit`. Linux waits only if this isn't the first listener of
+  // `powerMonitor`.
+  powerMonitor.on("shutdown", quit)
+  window.on("query-session-end", quit)
   // The installer may kill all processes that are still running.
   autoUpdater.on(
     "update-downloaded",
     () => void close().finally(() => autoUpdater.quitAndInstall()),
   )
+  app.on("second-instance", () => {
+    if (closing === null) return window.show()
+    // The second instance has already given way to this one, which is about to exit.
+    if (!isRestarting) app.relaunch()
+    isRestarting = true
+  })
 }

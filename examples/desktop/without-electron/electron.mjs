@@ -12,6 +12,8 @@ import { appendFileSync } from "node:fs"
 import { registerHooks } from "node:module"
 import { join } from "node:path"
 
+export { safeStorage } from "./safe-storage.mjs"
+
 const [, , executable, ...args] = process.argv
 const tell = (what, value) => process.send?.({ [what]: value })
 
@@ -35,15 +37,17 @@ export const powerMonitor = new EventEmitter()
 export const autoUpdater = Object.assign(new EventEmitter(), { quitAndInstall: () => app.quit() })
 export const ipcMain = new EventEmitter()
 export const shell = { openExternal: async (url) => tell("opened", url) }
-export class BrowserWindow {
+export class BrowserWindow extends EventEmitter {
+  show = () => tell("raised", true)
   webContents = Object.assign(new EventEmitter(), { send: tell })
   isDestroyed = () => false
   loadFile = async () => appendFileSync(`${executable}.windows`, "1")
 }
 
-process.on("message", ({ downloaded, power, quit, sent }) => {
+process.on("message", ({ downloaded, power, quit, second, sent }) => {
   if (sent !== undefined) ipcMain.emit(sent[0], {}, ...sent.slice(1))
-  if (power !== undefined) powerMonitor.emit(power)
+  if (power !== undefined) powerMonitor.emit(power, { preventDefault() {} })
+  if (second) app.emit("second-instance")
   if (downloaded) autoUpdater.emit("update-downloaded")
   if (quit) app.quit()
 })

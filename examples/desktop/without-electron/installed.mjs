@@ -39,8 +39,10 @@ exec ${command.join(" ")} "$0" "$@"
     this.#running.push(app)
     let view = null
     let page = null
+    let isRaised = false
     app.on("message", (message) => {
       page = message.opened ?? page
+      isRaised ||= message.raised
       view = message.view ?? view
     })
     const until = async (holds) => {
@@ -59,6 +61,7 @@ exec ${command.join(" ")} "$0" "$@"
         await until(() => page !== null)
         return page
       },
+      comesToFront: () => until(() => isRaised),
       ended: once(app, "exit"),
     }
   }

@@ -1,17 +1,23 @@
 /**
  * Runs the Electron application unchanged, but without Electron. The user logs in, and the laptop
- * sleeps and wakes up. Then the application quits in the middle of a refresh, restarts, and is
- * updated. Finally the user creates a standby login.
+ * sleeps and wakes up. Then the application is killed in the middle of a refresh, the machine shuts
+ * down in the middle of another, and the application is updated.
+ * Finally the user creates a standby login.
  */
 
+import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { openSession } from "quorate"
+import { safeStorageKey } from "quorate/electron"
 
 import { visit } from "../../../test/process/cli/person.ts"
 import { show } from "../../lab.ts"
 import { Installed } from "./installed.mjs"
+import { safeStorage } from "./safe-storage.mjs"
+
+const key = safeStorageKey(safeStorage)
 
 await show(async ({ claim, profile: data, server }) => {
   const desktop = new Installed(data, server.issuer)
@@ -25,8 +31,11 @@ await show(async ({ claim, profile: data, server }) => {
     const { account } = await first.shows("Logged in")
     claim("the window shows who has logged in", account === "ada")
 
-    // A command-line tool of the same vendor uses the same login.
-    const tool = await openSession({ profile })
+    first.does({ second: true })
+    await first.comesToFront()
+
+    // This process stands for the parts of the application that need tokens.
+    const tool = await openSession({ profile, key })
     const { accessToken } = await tool.getToken()
     first.does({ power: "suspend" })
     await pause(1_000)
@@ -35,46 +44,64 @@ await show(async ({ claim, profile: data, server }) => {
     claim("the laptop sends no refresh while it is suspended", server.counters().posts === 0)
     first.does({ power: "resume" })
     claim("the laptop refreshes after it resumes", (await next).generation === 2)
-
-    server.knobs.delayAfterCommitMs = Infinity
-    void tool.getToken({ mode: "force" }).catch(() => {})
-    while (server.counters().inFlight === 0) await pause(10)
     await tool.close()
-    first.does({ quit: true })
-    const [exitCode] = await first.ended
+
+    const isRefreshing = () => existsSync(join(profile, "refreshing"))
+    await duringRefresh(profile, server, () => first.process.kill("SIGKILL"))
+    while (isRefreshing()) await pause(50)
     claim(
-      "the application quits while a refresh response is in flight",
-      exitCode === 0 && server.counters().inFlight === 1,
+      "a committer finishes the refresh of the killed application",
+      server.counters().posts === 2,
     )
-    server.knobs.delayAfterCommitMs = 0
+    while (existsSync(join(profile, "committer"))) await pause(50)
+
+    const restarted = desktop.start()
+    await restarted.shows("Logged in")
+    await duringRefresh(profile, server, () => restarted.does({ power: "shutdown" }))
+    const [exitCode] = await restarted.ended
+    claim(
+      "at a shutdown, the application finishes its refresh first",
+      exitCode === 0 && !isRefreshing(),
+    )
+
     const second = desktop.start()
     await second.shows("Logged in")
-    await waitForStatus(profile, ({ generation }) => generation === 3)
-    claim("the application recovers the response after a restart", server.counters().posts === 2)
-
+    await waitForStatus(profile, ({ generation }) => generation === 4)
     second.does({ downloaded: true })
     await second.ended
     desktop.install()
     const third = desktop.start()
     await third.shows("Logged in")
-    claim("the new version is logged in without another request", server.counters().posts === 2)
+    claim("the new version is logged in without another request", server.counters().posts === 3)
 
     // The window shows this button only if there are other devices, but it works at any time.
-    third.clicks("standby")
+    third.clicks("standby-login")
     await visit(await third.opens())
     const { epoch } = await waitForStatus(profile, ({ standby }) => standby === "ready")
     claim("the button creates a standby login, and keeps the shared one", epoch === 1)
     third.does({ quit: true })
     await third.ended
-    claim("quorate's own processes opened no window", desktop.windows() === 3)
+    claim("quorate's own processes opened no window", desktop.windows() === 4)
   } finally {
     desktop.end()
   }
 })
 
+/** Calls `interrupt` while the server holds back its response to a refresh of the application. */
+async function duringRefresh(profile, server, interrupt) {
+  const caller = await openSession({ profile, key })
+  server.knobs.delayAfterCommitMs = Infinity
+  void caller.getToken({ mode: "force" }).catch(() => {})
+  while (server.counters().inFlight === 0) await pause(10)
+  await caller.close()
+  interrupt()
+  await pause(500)
+  server.knobs.delayAfterCommitMs = 0
+}
+
 /** Watches the application's login as another process of its profile. */
 async function waitForStatus(profile, holds) {
-  const observer = await openSession({ profile })
+  const observer = await openSession({ profile, key })
   while (!holds(observer.status())) await pause(50)
   const status = observer.status()
   await observer.close()
