@@ -114,6 +114,8 @@ class Provider implements vscode.AuthenticationProvider {
   async #open(): Promise<Session> {
     const session = await openSession({
       profile: this.#profile,
+      // The keychain needs native code, which this extension doesn't ship.
+      key: "file",
       provider: {
         issuer: process.env["EXAMPLE_ISSUER"] ?? "https://login.example.com",
         clientId: "quorate-public",

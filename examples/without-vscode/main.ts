@@ -1,5 +1,5 @@
 /**
- * Runs the extension of `examples/vscode` as one bundled file, without VS Code. The user logs in at
+ * Runs the extension of `examples/vscode` without VS Code. The user logs in at
  * one window, and another window is notified. Then a window is reloaded in the middle of a refresh,
  * and the next one crashes during another.
  */

@@ -5,6 +5,7 @@
 
 import { type ChildProcess, execFileSync, fork } from "node:child_process"
 import { once } from "node:events"
+import { mkdirSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
@@ -45,6 +46,8 @@ export function bundled(directory: string): string {
   const esbuild = join(EXAMPLES, "../node_modules/.bin/esbuild")
   const options = [...args, "--log-level=error", `--outfile=${file}`]
   execFileSync(esbuild, options, { cwd: join(EXAMPLES, "vscode") })
+  mkdirSync(join(directory, "node_modules"))
+  symlinkSync(join(EXAMPLES, ".."), join(directory, "node_modules/quorate"), "junction")
   return file
 }
 
@@ -64,7 +67,7 @@ export class Window {
     const env = { ...process.env, EXAMPLE_ISSUER: issuer }
     this.#host = fork(join(import.meta.dirname, "host.ts"), [extension, storage], {
       env,
-      execArgv: [],
+      execArgv: ["--conditions=quorate-source"],
     })
     this.#gone = once(this.#host, "exit")
     this.#host.on("message", (heard: FromHost) => this.#hear(heard))
