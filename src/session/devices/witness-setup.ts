@@ -2,8 +2,7 @@
 
 import { QuorateError } from "../../core/base/errors.ts"
 import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
-import { advise } from "../../core/status/advice.ts"
-import { hasVotingStorage, isThirdDevice } from "../../core/status/alone.ts"
+import { hasVotingStorage, isThirdDevice, whenAlone } from "../../core/status/alone.ts"
 import type { ClusterStatus, Session } from "../types.ts"
 import { isAnotherConnected, waitUntil } from "../status/wait-for-status.ts"
 
@@ -83,7 +82,7 @@ export function setupState(
   const devices = status.members.filter(({ capability }) => capability === "full")
   const hasLeaderUrl = before.storageWitness === "not_configured" && devices.length <= 2
   if (status.storageWitness === "ok" && hasVotingStorage(status)) return "complete"
-  const next = advise(status).precautions.find(({ type }) => type !== "remove-replaced")
+  const next = whenAlone(status).precautions.find(({ type }) => type !== "remove-replaced")
   const isLedElsewhere = next?.type === "finish-setup" && next.devices.length > 0
   const needsDevice = next?.type === "invite" || (isLedElsewhere && !hasLeaderUrl)
   const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))

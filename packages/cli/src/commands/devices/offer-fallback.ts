@@ -81,7 +81,9 @@ async function askForSetup(
   setUpThere?: SetUpThere,
 ): Promise<boolean> {
   const advice = advise(status)
-  const first = advice.precautions.find(({ type }) => type !== "remove-replaced")
+  const first = advice.precautions.find(
+    ({ type }) => type !== "remove-replaced" && type !== "grant-scope",
+  )
   const lacksUrl =
     first?.type === "stay-near"
       ? status.storageWitness === "not_configured" && mayGetVote(status)
