@@ -60,7 +60,7 @@ test("the README's program pairs two devices, and each then works while the othe
     inviting.then(({ stdout }) => reject(new Error(stdout)), reject)
   })
   expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
-  expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/works alone now\n200\n$/) })
+  expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/Paired\n200\n$/) })
 
   expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
   for (const { profile, run } of [second, first]) {
