@@ -3,16 +3,22 @@
 // Joining with a profile that was opened before. That replaces its state, so nothing may be lost.
 
 import { execFileSync } from "node:child_process"
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { joinCluster, type Session, type SessionOptions } from "../../../src/index.ts"
+import {
+  describeStage,
+  joinCluster,
+  type Session,
+  type SessionOptions,
+} from "../../../src/index.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
 import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
 import { isOnlyDevice } from "../../../src/session/profile/joinable.ts"
+import { untilUnused } from "../../helpers/folders.ts"
 import { visit } from "../../process/cli/person.ts"
 import { directory, loggedIn, login, open, server } from "../profiles.ts"
 
@@ -128,6 +134,39 @@ test.for(Object.keys(ENDINGS))(
     await expectSameLogin(await open({ ...laptop, ticket: (await desk.invite()).ticket }), desk)
   },
 )
+
+test("a standby login that has outlived the shared one is kept until the logout", async () => {
+  const { as, desk, joinLaptop, laptop } = await home()
+  const { refreshToken, session } = await loggedIn(as, laptop)
+  await session.login({ standby: true, way: "browser", openBrowser: (url) => void visit(url) })
+  as.revokeFamily(refreshToken)
+  await session.getToken({ mode: "force" }).catch(() => {})
+  await session.close()
+  const { ticket } = await desk.invite()
+  await expect(joinLaptop(ticket)).rejects.toMatchObject({ problem: "has_own_login" })
+
+  const again = await open(laptop)
+  await again.logout()
+  await again.close()
+
+  await expectSameLogin(await open({ ...laptop, ticket }), desk)
+})
+
+test("the copy of an only device is offered a login, and can log out and join instead", async () => {
+  const { as, desk, laptop } = await home()
+  const original = await loggedIn(as)
+  await original.session.close()
+  await untilUnused(original.profile)
+  cpSync(original.profile, laptop.profile, { recursive: true })
+  const copy = await open(laptop)
+  await soon(() => expect(copy.status().restoredFrom).toBeDefined())
+  expect(describeStage(copy.status()).action).toMatch(/take over.*log in again/)
+
+  await copy.logout()
+  await copy.close()
+
+  await expectSameLogin(await open({ ...laptop, ticket: (await desk.invite()).ticket }), desk)
+})
 
 test("a logged-out device joins elsewhere only once its other device has left", async () => {
   const { as, desk, joinLaptop, laptop } = await home()
