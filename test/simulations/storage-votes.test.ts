@@ -1,11 +1,12 @@
 // Three or more devices that vote beside a storage witness.
 
-import { expect, test } from "vitest"
+import { expect, test, vi } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { persistedOf, votersOf } from "../../cluster/simulate/story/log-reader.ts"
 import { decodeEnvelope, encodePart } from "../../src/io/wire/witness-object.ts"
+import { WitnessRunnerView } from "../../src/member/storage-witness/device-view.ts"
 import { readNote } from "../../src/member/storage-witness/note.ts"
 import { Apart } from "./storage-household.ts"
 
@@ -69,6 +70,22 @@ test("the object has version 2, is compressed, and endorses only full members", 
   expect(new Set(endorsements.flatMap(({ members }) => members))).toEqual(
     new Set(full.map(({ member }) => member.id)),
   )
+})
+
+test("a key that a stolen device has added to the readers is endorsed by no other", async () => {
+  const apart = await optedIn(3)
+  const { desk, home, laptop, storage } = apart
+  const { encryptionKey, key } = home.world.arrive().newcomer
+  const id = `${key}.1`
+  const thief = vi
+    .spyOn(WitnessRunnerView.prototype, "readers")
+    .mockReturnValue([...storage.object!.image.readers, { id, encryptionKey }])
+  await apart.visits(laptop).finally(() => thief.mockRestore())
+  expect(storage.object!.image.readers.map((one) => one.id)).toContain(id)
+  await apart.open(desk)
+  await apart.run(desk, "remove", { member: laptop.member.id, holderIsGone: true })
+  const list = storage.object!.image.endorsements!.find(({ by }) => by === desk.member.id)!
+  expect(list.members).not.toContain(id)
 })
 
 test("a device that has missed two admissions accepts what the newest device writes", async () => {

@@ -1,8 +1,8 @@
 /**
  * Lets a device accept the object of a writer whose admission it has missed. Each writer signs the
- * list of the full members, for which it encrypts the object, and the object keeps each writer's
- * last list. Only a listed member can read the object and write the next one, so the lists form a
- * chain from any earlier writer to the present one.
+ * list of the full members that it knows, and the object keeps each writer's last list. A member
+ * can read the object only after a writer has listed it, so the lists form a chain from any earlier
+ * writer to the present one.
  *
  * A list proves both the admission and the rights, and gives its author no new power: a full member
  * can admit any device. The audit log can't serve here, because it names the rights only once it is
@@ -48,8 +48,6 @@ export function withEndorsement(
 /**
  * True if a chain of signed lists leads from a known full member to `writer`. It passes through no
  * member that is known to be removed, read-only or a witness.
- *
- * @param endorsements in the order in which they were written, which is that of the chain.
  */
 export function isEndorsed(
   writer: MemberId,
@@ -60,11 +58,13 @@ export function isEndorsed(
   const keys = new Set<string>()
   const isUnknown = (id: MemberId): boolean =>
     !wasRemoved(state, id) && findMemberWithSameKey(state, id) === undefined
-  for (const one of endorsements) {
+  const trusted = new Set(endorsements.filter(({ by }) => believes(by)))
+  // This loop also visits lists that are added while it runs.
+  for (const one of trusted) {
     const key = publicKeyFromMemberId(one.by)
-    if (!believes(one.by) && !keys.has(key)) continue
     if (!device.crypto.verify(key, statement(one, device), one.signature)) continue
     for (const id of one.members.filter(isUnknown)) keys.add(publicKeyFromMemberId(id))
+    for (const next of endorsements) if (keys.has(publicKeyFromMemberId(next.by))) trusted.add(next)
   }
   return keys.has(publicKeyFromMemberId(writer))
 }

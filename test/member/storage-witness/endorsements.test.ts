@@ -60,6 +60,11 @@ test.for<readonly [string, boolean, readonly Device[]]>([
   expect(isEndorsed(devices.at(-1)!.self, chain(devices), known, desk)).toBe(isAccepted)
 })
 
+test("a chain holds if a member writes again before it knows the newest one", () => {
+  const lists = withEndorsement(chain([desk, third, fourth]), [desk.self, third.self], desk)
+  expect(isEndorsed(fourth.self, lists, known, desk)).toBe(true)
+})
+
 test("a list that was changed after it was signed counts for nothing", () => {
   const changed = chain([desk]).map((one) => ({ ...one, members: [...one.members, third.self] }))
   expect(isEndorsed(third.self, changed, known, desk)).toBe(false)
