@@ -140,6 +140,8 @@ async function withLocks<T>(
  * process refreshes the file's tokens until `take` has resolved. The refresh token is then removed
  * from the file, and everything else is preserved.
  *
+ * @param options the server and the client that issued the tokens. A provider with `replaces` takes
+ * nothing, because the file may be from before the move.
  * @param take receives the tokens. The login stays in the file if `session.login` kept the
  * session's existing login. It also stays if no session received the tokens and `take` throws or
  * resolves to `false`.
@@ -152,6 +154,7 @@ export async function takeFromFile<T>(
   take: (tokens: TakenTokens) => Promise<T>,
 ): Promise<T | null> {
   checkOptions(path, options)
+  if ("replaces" in options && [options.replaces ?? []].flat().length > 0) return null
   const { fields = {} } = options
   const file = realPath(path)
   const result = await withinTimeout(options, (limit) =>

@@ -57,6 +57,18 @@ test("`ensureLogin` takes a file's login only if the session has none", async ()
   expect(tokens()).toMatchObject({ refresh_token: refreshToken })
 })
 
+test("a provider that replaces another one doesn't get the file's login", async () => {
+  const { file, logIn, options, tokens } = await tool()
+  const refreshToken = await logIn()
+  const provider = { ...options, clientId: "next", replaces: options }
+  const session = await open({ profile: directory(), provider })
+  const take = (given: TakenTokens): Promise<void> => session.ensureLogin({ tokens: given })
+
+  expect(await takeFromFile(file, provider, take)).toBeNull()
+  expect(session.status().epoch).toBe(0)
+  expect(tokens()).toMatchObject({ refresh_token: refreshToken })
+})
+
 test("a function that exchanges the tokens by itself has taken the login", async () => {
   const { file, logIn, options, tokens } = await tool()
   await logIn()
