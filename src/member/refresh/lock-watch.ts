@@ -132,7 +132,7 @@ export class LockWatch {
 
   #owesOutcome(): boolean {
     const { planner, self, stateMachine } = this.#options
-    const { lock, pair, provider } = stateMachine.state
+    const { lock, pair, provider } = stateMachine.planned()
     if (this.#proposing.size > 0) return true
     if (lock?.holder === self && (lock.doubt === null || planner.hasUnreportedAttempt)) return true
     const usesTokenUp = provider?.settings.replayPolicy.type !== "multi-use"

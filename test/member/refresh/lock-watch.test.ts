@@ -21,13 +21,14 @@ function watching(isArmed = false) {
   /** Each function commits one barrier. */
   const barriers: (() => void)[] = []
   const proposals = { submit: () => new Promise<void>((commit) => barriers.push(commit)) }
+  const stateMachine = { state, planned: () => state }
   const options = {
     clock,
     now: () => ({ now: 0 }),
     planner,
     proposals,
     self: "a",
-    stateMachine: { state },
+    stateMachine,
     watchdog,
   }
   return {
@@ -35,6 +36,7 @@ function watching(isArmed = false) {
     planner,
     timers,
     state,
+    stateMachine,
     watchdog,
     watch: new LockWatch(options as unknown as LockWatchOptions),
   }
@@ -117,6 +119,18 @@ test.for([
   watch.update(false)
 
   expect(watchdog.isArmed).toBe(isArmed)
+})
+
+test("the device's replay policy counts if it is stricter than the log's", () => {
+  const { planner, state, stateMachine, watch, watchdog } = watching()
+  state.provider = { settings: { replayPolicy: { type: "multi-use" } } }
+  const provider = { settings: { replayPolicy: { type: "strict" } } }
+  stateMachine.planned = () => ({ ...state, provider })
+  Object.assign(planner, { hasSuccessor: true, isInUse: true })
+
+  watch.update(false)
+
+  expect(watchdog.isArmed).toBe(true)
 })
 
 test("only a run that uses the login leaves a committer for what an earlier run owes", () => {
