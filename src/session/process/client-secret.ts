@@ -14,7 +14,7 @@ import type { Coordinator } from "../../core/ports/coordinator.ts"
  * Offers the application's secret to the cluster once per session. If both secrets are wrong, two
  * applications would otherwise replace each other's secret forever.
  *
- * @param first the settings that the profile was set up with. Null if it has joined its cluster.
+ * @param first the settings that the profile was set up with. A joined one may have none.
  * @returns a function that tells whether the secret may still resolve a rejection with this cause.
  *   If so, callers keep waiting.
  */

@@ -330,10 +330,12 @@ async function applicationOf(
 function recoveryOf(
   shared: Coordinator,
   application: KnownProvider,
-  { provider }: ProfileRecord,
+  { joinedWith, provider }: ProfileRecord,
 ): (cause: string) => boolean {
+  // On a joined device, only the earlier settings show that an update has dropped the secret.
+  const first = provider?.settings ?? (application.clientSecret === null ? joinedWith : null)
   const ways = [
-    offerSecret(shared, application, provider?.settings ?? null),
+    offerSecret(shared, application, first ?? null),
     attemptWithOwnSettings(shared, application),
   ]
   return (cause) => ways.some((mayHelp) => mayHelp(cause))

@@ -25,6 +25,7 @@ import {
   type ProfileRecord,
   readRecord,
   sealRecord,
+  withApplications,
 } from "./settings.ts"
 
 export interface Profile {
@@ -70,7 +71,7 @@ export function openProfile(
       : recordWithNewSettings(kept, wanted, directory.path, hasListened)
   const record =
     wanted.isApplication === true && wanted.provider !== null
-      ? { ...base, applications: withProvider(base.applications ?? [], wanted.provider) }
+      ? withApplications(base, withProvider(base.applications ?? [], wanted.provider))
       : base
   const identity = loadOrCreateIdentity(storage, sealed)
   if (!isDeepStrictEqual(record, kept)) {

@@ -42,6 +42,8 @@ export interface ProfileRecord {
    * newest last. Releases up to 0.9.0 keep this field, but only read `provider`.
    */
   readonly applications?: readonly KnownProvider[] | undefined
+  /** The settings of the first application, if the profile has joined its cluster. */
+  readonly joinedWith?: ProviderSettings | undefined
 }
 
 /** The provider that a profile was set up with, but with the newest client secret. */
@@ -182,7 +184,16 @@ export function saveApplications(
   applications: readonly KnownProvider[],
 ): void {
   const record = readRecord(storage, sealed)
-  if (record !== null) storage.writeBlob("profile", sealRecord({ ...record, applications }, sealed))
+  if (record !== null)
+    storage.writeBlob("profile", sealRecord(withApplications(record, applications), sealed))
+}
+
+export function withApplications(
+  record: ProfileRecord,
+  applications: readonly KnownProvider[],
+): ProfileRecord {
+  const joinedWith = record.provider === null && (record.joinedWith ?? applications[0]?.settings)
+  return { ...record, applications, ...(joinedWith && { joinedWith }) }
 }
 
 /** Returns the endpoints that the profile was set up with, if they belong to this client. */

@@ -118,6 +118,15 @@ test.each([
   expect(await refreshed(await desk.start(v2))).toBe("of-a-at2")
 })
 
+test("a client loses its secret also if a joined device is updated first", async () => {
+  const { as, session, v1 } = await loggedIn()
+  const laptop = new Computer()
+  await laptop.start(v1, await session.invite())
+  as.rejects = ({ form }) => form.has("client_secret") && [401, { error: "invalid_client" }]
+
+  expect(await refreshed(await laptop.start({ ...v1, ...PUBLIC }))).toBe("of-a-at2")
+})
+
 /** Whether a takeover is safe during a refresh shows the replay policy that the member acts on. */
 async function takeoverDuringRefresh(
   as: Awaited<ReturnType<typeof namedServer>>,
