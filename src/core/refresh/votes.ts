@@ -9,8 +9,8 @@ export const STORAGE_DEVICES_MAX = 7
 export const WEIGHTED_VOTES_RELEASE = "0.10.0"
 
 /** True if the release is known to be older than that. */
-export function lacksWeightedVotes(release: string | undefined, own: string | undefined): boolean {
-  return release !== own && /^0\.\d\./.test(release ?? "")
+export function lacksWeightedVotes(release: string | undefined): boolean {
+  return /^0\.\d\./.test(release ?? "")
 }
 
 /**

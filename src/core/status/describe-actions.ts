@@ -49,9 +49,8 @@ export function actionsOfPrecaution(
 
 /** Returns what a third vote costs, and names the devices that it may lock out. */
 export function voteWarningOf(status: AdviceStatus, texts: AllStageTexts = stageTexts()): string {
-  const own = status.members.find(({ self }) => self)?.release
   const unsure = otherDevices(status).filter(
-    ({ release }) => release === undefined || lacksWeightedVotes(release, own),
+    ({ release }) => release === undefined || lacksWeightedVotes(release),
   )
   if (unsure.length === 0) return texts.warnings.vote
   const names = namesOf(unsure).map((name) => sanitizeLine(name))

@@ -169,8 +169,7 @@ export class Peers {
 
   /** False if the member's program is too old for the level of the log, or for its votes. */
   canRead(id: MemberId, state: ClusterState): boolean {
-    const [theirs, own] = [this.#programs[id]?.release, this.#programs[this.#self]?.release]
-    if (this.#isWeighted && lacksWeightedVotes(theirs, own)) return false
+    if (this.#isWeighted && lacksWeightedVotes(this.#programs[id]?.release)) return false
     return this.levelOf(id) >= levelOf(state)
   }
 
