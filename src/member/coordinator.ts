@@ -100,7 +100,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
       await gracefulLeave.prepareFor("sleep", isBusy)
     },
     resume: () => member.woke(),
-    catchUp: () => networkStart.after(async () => storageWitness?.look()),
+    catchUp: () => networkStart.after(() => storageWitness?.look() ?? hearFromPeers(member)),
     confirmState: () =>
       networkStart.after(() => {
         endBackoff(member, options)
@@ -108,6 +108,17 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
       }),
     watchStatus: (listener) => loginRunner.changes.subscribe(listener),
   }
+}
+
+/** How long a caller waits for the peers right after a sleep, in ms. */
+const AFTER_SLEEP_MS = 1_000
+
+/** Peers announce every change, except to a member that sleeps. One of them may have a new login. */
+async function hearFromPeers({ context: { sleep }, replicatedLog }: Member): Promise<void> {
+  const { proposals, runner } = replicatedLog.parts
+  sleep.check()
+  if (runner.decidesAlone || !sleep.mayHaveMissedEntries) return
+  await proposals.until(() => !sleep.mayHaveMissedEntries, AFTER_SLEEP_MS).catch(() => {})
 }
 
 /** Leaves the wait for a resend, a `Retry-After` and the rate limit as they are. */

@@ -73,6 +73,11 @@ export class SleepDetector {
     return this.clock.uptimeMs() - this.#wokeAtMs < LATE_MESSAGES_MS
   }
 
+  /** True for a moment after a sleep, until this member has heard from the log. */
+  get mayHaveMissedEntries(): boolean {
+    return this.justWoke && this.#sleepEndedMs !== null
+  }
+
   /**
    * Returns true once after each sleep, when the leader was heard from again (or a quorum, if this
    * member leads) and all known entries are applied.
