@@ -229,8 +229,8 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
   const arm = (timer: Timer): void => {
     let worldMs = (timer.atMs - monotoneOffsetMs) / rate
     // Rounding must not wake a member slightly before its deadline, because it would then ask again
-    // forever at the same moment.
-    while (localMs(worldMs) < timer.atMs) worldMs += 1e-6
+    // forever at the same moment. After months, a fixed step would be lost in the sum.
+    while (localMs(worldMs) < timer.atMs) worldMs += Math.max(1e-6, worldMs * Number.EPSILON)
     timer.cancel = scheduler.schedule(worldMs, () => {
       timers.delete(timer)
       countWakeUp?.()
