@@ -1,63 +1,81 @@
-// Every short day of two computers that never meet. `npm run test:full` tries four steps.
+// The generated days of the gate. `npm run test:full` tries four steps.
 
 import { expect, test } from "vitest"
 
-import { takeStep } from "../../cluster/simulate/days/day-steps.ts"
-import { OrdinaryDay } from "../../cluster/simulate/days/ordinary-day.ts"
-import { liveShortDay } from "../../cluster/simulate/days/short-days.ts"
+import { needToken } from "../../cluster/simulate/days/callers.ts"
+import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
+import { searchesOf } from "../../cluster/simulate/days/short-days.ts"
 import { reportShortDays } from "../../cluster/simulate/short-days-report.ts"
 
-test("any two steps keep the judge's rules", { tags: "long" }, async () => {
+test("every short day keeps the judge's rules", { tags: "long", timeout: 900_000 }, async () => {
   const lines: string[] = []
 
-  await reportShortDays({ depth: 2, workers: 1, print: (line) => lines.push(line) })
+  await reportShortDays({ searches: searchesOf(2), workers: 1, print: (line) => lines.push(line) })
 
   expect(lines.filter((line) => line.startsWith("failed"))).toEqual([])
-  expect(lines).toContainEqual(
-    expect.stringMatching(/up to 2 steps: .*days \d{3}.*situations \d{3}/),
+  // These steps do nothing unless the status offers them.
+  const totals = lines.find((line) => line.startsWith("in all"))
+  const risks = ["recover", "standby-login", "take-over"].map(
+    (type) => `risks accepted for ${type}`,
   )
+  for (const reached of [
+    "advice taken",
+    "predictions tested",
+    "reinstalls",
+    "safe takeovers",
+    ...risks,
+  ])
+    expect(totals).toContain(reached)
 })
 
 test("a device whose resend has worked without the storage doesn't ask for a login", async () => {
-  const habits = { hasOneGrant: false, revokesPrevious: true, revokesFamily: false }
-  const day = await OrdinaryDay.begin({ devices: 2, habits, seed: 1 })
-  const device = day.home.devices[0]!
   const hours = ["two hours pass", "m0 needs a token", "two hours pass", "m0 needs a token"]
-
-  for (const step of ["m0 gets a 502 for a refresh", "the storage fails", ...hours])
-    await takeStep(day, step)
+  const begun = await DayInProgress.after([
+    "revokes previous",
+    "m0 meets a 502",
+    "the storage fails",
+    ...hours,
+  ])
+  const { day } = begun
+  const device = day.home.devices[0]!
 
   expect(day.around.lastSeenOn(device)).toMatchObject({ stage: "connecting", cause: "no_quorum" })
-  await takeStep(day, "the storage is back")
-  expect(await day.needToken(device)).not.toBeNull()
+  await begun.take("the storage is back")
+  expect(await needToken(day, device)).not.toBeNull()
   expect(day.violation).toBeNull()
-})
-
-test("the status isn't silent for longer if a catch-up brings an expired token", async () => {
-  const steps = ["m0 has its token rejected", "m0 loses power with a new token", "two hours pass"]
-
-  const { violation } = await liveShortDay({ server: "several grants", steps, hasEnd: true })
-
-  expect(violation).toBeNull()
 })
 
 test.each([
   [
+    "the status isn't silent for longer if a catch-up brings an expired token",
+    "m0 has its token rejected, m0 loses power with a new token, two hours pass",
+  ],
+  [
     "a device without a login finds the other's when the storage is back",
-    "m0 logs out, m1 logs in, m0 quits, the storage fails, m0 needs a token, the storage is back",
+    "m0 logs out, m1 logs in, m0 shuts down, the storage fails, m0 needs a token, the storage is back",
   ],
   [
     "a device without a login needs no new one when the storage is back",
-    "m0 logs out, m1 logs in, m0 quits, the storage fails, m0 needs a token, the storage is back, m0 ensures a login",
+    "m0 logs out, m1 logs in, m0 shuts down, the storage fails, m0 needs a token, the storage is back, m0 ensures a login",
   ],
   [
     "a revocation after an outage of the storage names the other device's newer login",
     "m1 logs in, the storage fails, m0 takes over if that is safe, two hours pass, the storage is back, m0 logs out and revokes",
   ],
-])("%s", async (_, day) => {
-  const steps = day.split(", ")
-
-  const { violation } = await liveShortDay({ server: "several grants", steps, hasEnd: true })
+  [
+    "a device that has slept through a login finds it with its first call",
+    "three computers, no storage, m0 logs out, m2 sleeps, m1 logs in, m2 needs a token",
+  ],
+  [
+    "a logout stays on the screen when the leader quits",
+    "three computers, no storage, m0 logs out offline and shuts down, m0 needs a token, m1 quits",
+  ],
+  [
+    "a device notices that the other has got past a rejection of the client",
+    "m1 meets unauthorized_client, m0 needs a token, m1 forces a refresh, m0 has its token rejected",
+  ],
+])("%s", async (_, steps) => {
+  const { violation } = await liveDay(["revokes previous", ...steps.split(", ")])
 
   expect(violation).toBeNull()
 })

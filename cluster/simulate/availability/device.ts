@@ -3,20 +3,24 @@
  * fallback to the standby login are the production code.
  */
 
+import type { KnownProvider } from "../../../src/core/oauth/provider.ts"
 import type { TokenResponse } from "../../../src/core/oauth/types.ts"
 import type {
   ClusterStatus,
   CoordinatorEvent,
   Coordinator,
 } from "../../../src/core/ports/coordinator.ts"
+import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
 import type { LoginRequests } from "../../../src/session/login/authorize.ts"
-import { logIn } from "../../../src/session/login/log-in.ts"
+import { logIn, logInStandby } from "../../../src/session/login/log-in.ts"
 import { PrimaryProxy } from "../../../src/session/process/failover.ts"
 import { ClusterSession } from "../../../src/session/session.ts"
 import { StandbySwitch } from "../../../src/session/standby/coordinator.ts"
+import { nameOf } from "../story/hearing.ts"
 import { type MemberClock, memberClock } from "../world/clock.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
+import { Processes } from "./processes.ts"
 import { SimulatedStandbyStore } from "./standby-store.ts"
 
 interface Application {
@@ -32,18 +36,23 @@ export interface DeviceOptions {
   readonly member: SimulatedMember
   /** False under `fallback: "never"`. */
   readonly isEnabled: boolean
+  readonly hasCommitter: boolean
+  readonly adapt: (device: Device, options: ClusterCoordinatorOptions) => ClusterCoordinatorOptions
+  readonly providerOf: (device: Device) => KnownProvider | undefined
   readonly loginRequests: LoginRequests
   readonly happened: (device: Device, event: CoordinatorEvent) => void
 }
 
 export class Device {
   readonly member: SimulatedMember
+  readonly name: string
   readonly store: SimulatedStandbyStore
   /** Devices in the same place reach each other. */
   place = "home"
   /** What the device's network interfaces say. This alone cuts no connection. */
   hasNetwork = true
   readonly #options: DeviceOptions
+  readonly #processes: Processes
   #application: Application | null = null
   #bootedAtMs = 0
 
@@ -51,6 +60,18 @@ export class Device {
     this.#options = options
     this.member = options.member
     this.store = new SimulatedStandbyStore(options.world, options.member)
+    this.name = nameOf(options.member)
+    this.#processes = new Processes({
+      ...options,
+      adapt: (given) => options.adapt(this, given),
+      newClock: () => this.#newClock(),
+      disconnect: () => this.#application?.shared.disconnect(),
+    })
+  }
+
+  /** True if the application or a committer runs. */
+  get isUp(): boolean {
+    return this.#clocks.length > 0 && !this.member.asleep
   }
 
   get isOn(): boolean {
@@ -68,14 +89,14 @@ export class Device {
   }
 
   async start(): Promise<void> {
-    const { happened, isEnabled, loginRequests, world } = this.#options
-    const clock = memberClock(world.scheduler, {
-      bootedAtMs: this.#bootedAtMs,
-      detectsBusyLoop: true,
-    })
-    const shared = new PrimaryProxy(clock, async () => this.member.coordinator?.close())
-    this.member.start()
-    if (this.member.coordinator !== null) shared.connect(this.member.coordinator)
+    const { happened, isEnabled, loginRequests } = this.#options
+    const clock = this.#newClock()
+    const shared = new PrimaryProxy(clock, () => this.#processes.applicationCloses())
+    const application = this.#options.providerOf(this)
+    const primary = this.#processes.applicationStarts()
+    if (primary !== null) shared.connect(primary)
+    // The primary process may be the committer of an earlier version.
+    if (application !== undefined) void primary?.run("introduce", { provider: application })
     const fallback = new StandbySwitch({
       shared,
       store: this.store,
@@ -90,7 +111,11 @@ export class Device {
       fallback,
       clock,
       provider: null,
-      interactiveLogin: { logIn: (options, parts) => logIn(options, { ...parts, loginRequests }) },
+      application,
+      interactiveLogin: {
+        logIn: (options, parts) => logIn(options, { ...parts, loginRequests }),
+        logInStandby: (options, parts) => logInStandby(options, { ...parts, loginRequests }),
+      },
       invite: () => Promise.reject(new Error("a simulated device invites with `admit`")),
       release: () => {},
     })
@@ -112,7 +137,16 @@ export class Device {
     this.losePower()
   }
 
+  /** The application's process ends. The machine stays on. */
+  exit(): void {
+    this.application.clock.stop()
+    this.#application = null
+    for (const profile of this.store.profiles.values()) profile.crash()
+    this.#processes.applicationEnded()
+  }
+
   losePower(): void {
+    this.#processes.machineStopped()
     this.#application?.clock.stop()
     this.#application = null
     this.#bootedAtMs = this.#options.world.scheduler.nowMs
@@ -120,12 +154,12 @@ export class Device {
   }
 
   sleep(): void {
-    this.application.clock.sleep()
+    for (const clock of this.#clocks) clock.sleep()
     for (const profile of this.#profiles) profile.sleep()
   }
 
   wake(): void {
-    this.application.clock.wake()
+    for (const clock of this.#clocks) clock.wake()
     for (const profile of this.#profiles) profile.wake()
   }
 
@@ -134,6 +168,15 @@ export class Device {
     const { clock, fallback } = this.application
     const template = await fallback.standbyTemplate()
     await fallback.createStandby({ tokens, issuedAtMs: clock.wallMs(), isOwn: true }, template)
+  }
+
+  #newClock(): MemberClock {
+    const { scheduler } = this.#options.world
+    return memberClock(scheduler, { bootedAtMs: this.#bootedAtMs, detectsBusyLoop: true })
+  }
+
+  get #clocks(): readonly MemberClock[] {
+    return [this.#application?.clock, this.#processes.committerClock].filter((one) => one != null)
   }
 
   get #profiles(): readonly SimulatedMember[] {

@@ -13,9 +13,9 @@ import { loginAnswer, providerSettings } from "../story/login.ts"
 import type { Observer } from "../story/tally.ts"
 import { IGNORE_ALL, watchWithBoth, type WorldWatch } from "../world/watch.ts"
 import { simulatedWorld, type World } from "../world/world.ts"
-import { Device } from "./device.ts"
+import { Device, type DeviceOptions } from "./device.ts"
 import { StandbyInvariants } from "./invariants.ts"
-import { type Minted, simulatedLoginRequests } from "./login-requests.ts"
+import { type LoginRequest, type Minted, simulatedLoginRequests } from "./login-requests.ts"
 
 export const HOUR_MS = 3_600_000
 /** A device in this place reaches all others, and relays between them. */
@@ -34,6 +34,12 @@ export interface HouseholdOptions {
   readonly subject?: string | null
   /** True if each device has the URL of a storage witness. @defaultValue false */
   readonly hasStorageWitness?: boolean
+  /** True if an application that ends during a refresh leaves a committer. @defaultValue false */
+  readonly hasCommitter?: boolean
+  /** Changes the options of a device's member at each start. */
+  readonly adapt?: DeviceOptions["adapt"]
+  /** Returns the provider of an application that starts. @defaultValue it names none */
+  readonly providerOf?: DeviceOptions["providerOf"]
   /** Called before the first device starts. */
   readonly prepare?: (world: World) => void
   /** With this, the invariants of every cluster are checked too. @defaultValue null */
@@ -50,7 +56,8 @@ export class Household {
   readonly invariants: StandbyInvariants = new StandbyInvariants(() => this.world)
   readonly clusters: Clusters | null
   /** Returns the tokens of a login that a session has asked the user for. */
-  userAuthorizes: (device: Device) => Minted = () => this.world.server.mint(this.nowMs)
+  userAuthorizes: (device: Device, request: LoginRequest) => Minted = () =>
+    this.world.server.mint(this.nowMs)
   readonly #options: Required<HouseholdOptions>
 
   private constructor(options: HouseholdOptions) {
@@ -60,6 +67,9 @@ export class Household {
       policy: { type: "strict" },
       subject: "ada",
       hasStorageWitness: false,
+      hasCommitter: false,
+      adapt: (_, given) => given,
+      providerOf: () => undefined,
       prepare: () => {},
       observer: null,
       judge: null,
@@ -104,9 +114,9 @@ export class Household {
   }
 
   /** Adds a device, at the place of its inviter. */
-  async invite(inviter: Device, capability: Capability): Promise<Device> {
+  async invite(inviter: Device, capability: Capability, name?: string): Promise<Device> {
     const member = this.world.arrive()
-    const newcomer = { ...member.newcomer, capability }
+    const newcomer = { ...member.newcomer, capability, ...(name !== undefined && { name }) }
     member.enter(await this.finish(inviter.application.shared.run("admit", { newcomer })))
     const device = await this.#add()
     if (device.place !== inviter.place) {
@@ -124,9 +134,19 @@ export class Household {
     world.network.house(member.id, `machine-${member.at}`)
     const isEnabled = this.#options.fallback !== "never"
     const happened = this.invariants.happened.bind(this.invariants)
-    const authorize = (): Minted => this.userAuthorizes(device)
+    const authorize = (request: LoginRequest): Minted => this.userAuthorizes(device, request)
     const loginRequests = simulatedLoginRequests(world, HOUR_MS / 1_000, authorize)
-    const device: Device = new Device({ world, member, isEnabled, loginRequests, happened })
+    const { adapt, hasCommitter, providerOf } = this.#options
+    const device: Device = new Device({
+      adapt,
+      hasCommitter,
+      providerOf,
+      world,
+      member,
+      isEnabled,
+      loginRequests,
+      happened,
+    })
     this.devices.push(device)
     await this.finish(device.start())
     return device
@@ -175,7 +195,7 @@ export class Household {
 
   /** Call this after a device was switched on or off, or has moved. */
   connect(): void {
-    const on = this.devices.filter(({ isOn }) => isOn)
+    const on = this.devices.filter(({ isUp }) => isUp)
     const isRelayed = on.some(({ place }) => place === EVERYWHERE)
     const places = [...new Set(on.map(({ place }) => place))]
     const groups = isRelayed ? [on] : places.map((one) => on.filter(({ place }) => place === one))

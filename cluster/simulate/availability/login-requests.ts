@@ -8,6 +8,12 @@ import type { World } from "../world/world.ts"
 
 export type Minted = ReturnType<SimulatedServer["mint"]>
 
+/** What a login has asked which server for. */
+export interface LoginRequest {
+  readonly issuer: string | null
+  readonly scope: string | null
+}
+
 /** With these, nothing has to be discovered. No request is ever sent to them. */
 const ENDPOINTS = { device: "https://as.example/device", token: "https://as.example/token" }
 /** How long the user takes to authorize a login. */
@@ -17,20 +23,23 @@ const USER_MS = 5_000
 export function simulatedLoginRequests(
   { scheduler, server }: World,
   lifetimeSeconds: number,
-  authorize: () => Minted,
+  authorize: (request: LoginRequest) => Minted,
 ): LoginRequests {
+  let issuer: string | null = null
   return {
-    resolveLoginServer: (settings, clientSecret, signal) =>
-      resolveLoginServer(
+    resolveLoginServer: (settings, clientSecret, signal) => {
+      issuer = settings.issuer
+      return resolveLoginServer(
         { ...settings, issuer: null, tokenEndpoint: ENDPOINTS.token },
         clientSecret,
         signal,
         ENDPOINTS,
-      ),
-    async runInteractiveLogin({ request }) {
+      )
+    },
+    async runInteractiveLogin({ request, scope }) {
       await new Promise<void>((agree) => scheduler.schedule(scheduler.nowMs + USER_MS, agree))
       request.signal.throwIfAborted()
-      const { accessToken, refreshToken } = authorize()
+      const { accessToken, refreshToken } = authorize({ issuer, scope })
       const text = JSON.stringify({
         access_token: accessToken,
         token_type: "Bearer",

@@ -1,84 +1,81 @@
 /**
- * Judges what an application gets from its calls, while the faults last. Like `judge.ts`, whose
- * rules it continues, it uses no code of the product. The story makes one call at a time.
+ * Judges what an application gets from its calls, while the faults last. Like `story/judge.ts`,
+ * whose rules it continues, it uses no code of the product. The story makes one call at a time.
  *
- * 4. A running device that reaches a quorum and the server gets a working token within a minute,
- *    and on the way no token that was replaced before it asked.
- * 5. A command's success is true. A login works. A logout is committed once its device has a
- *    quorum, and no device refreshes that login afterwards. A confirmed revocation named the newest
- *    token. A removed device gets no later token. (A `safe` takeover excuses nothing in rule 1.)
- * 6. The status isn't silent once a caller has waited for 15 s. Neither it nor `ensureLogin` asks
- *    for a login on a device that is owed a token.
- * 7. Advice without a warning never costs a login that worked.
+ * 4. A caller has a token within 15 s of its last excuse. The token has the expiry that it states,
+ *    meets the call's options, and wasn't replaced before the call. An error is one that an excuse
+ *    allows, and comes by its deadline.
+ * 5. The same goes for a command's error, and its success is true. A login works. A logout is
+ *    committed once its device has a quorum, and no device refreshes that login afterwards. A
+ *    revocation is confirmed if the server took the newest token, and only then. A removed device
+ *    gets no later token. (A `safe` takeover excuses nothing in rule 1.)
+ * 6. The server gets no needless request: none before its `Retry-After` has passed, few in a
+ *    minute, and none for a young token that no caller has rejected. It gets no token of another
+ *    server (`versions.ts`).
  */
 
 import type { Judge } from "../story/judge.ts"
+import {
+  type Command,
+  COMMAND_MS,
+  type Deadlines,
+  type Excuse,
+  LOGGED_OUT,
+  namesOf,
+  NO_QUORUM,
+  PROMPT_MS,
+  TIMEOUT_MS,
+} from "./excuses.ts"
+import { COMMIT_AFTER_OUTAGE_MS, type Facts, Obstacles } from "./obstacles.ts"
 
-const PROGRESS_MS = 60_000
-export const SILENT_MS = 15_000
-/** How long a device with a quorum may take to commit a logout or the result of a refresh. */
-const COMMIT_MS = 25_000
-/** The same if its quorum has returned while it ran. It may be in a backoff of five minutes. */
-const COMMIT_AFTER_OUTAGE_MS = 360_000
-/**
- * After a failed request, the holder may wait until the access token has expired, and this long.
- */
-const RESEND_MS = 600_000
-/** After a resend, the next refresh waits until the failed request can't arrive any more. */
-const FAILED_REQUEST_MS = 150_000
+/** Timers fire a little late, and a `Date` header has whole seconds. */
+const TOLERANCE_MS = 2_000
+const REQUESTS_PER_MINUTE_MAX = 12
 
-/** The only reasons for which a running device with a quorum may get no token. */
-export type Excuse =
-  | "the lock holder is off or cut off"
-  | "the server failed"
-  | "a response was destroyed"
-  | "the login has ended"
-
-/** What the story knows, because it has arranged it. */
-export interface Facts {
-  readonly devices: readonly string[]
-  readonly lifetimeMs: number
-  nowMs(): number
-  isRunning(device: string): boolean
-  /** True if the device runs, is a member, and certainly reaches a majority of the voters. */
-  hasQuorum(device: string): boolean
-  areConnected(device: string, other: string): boolean
-}
-
-/** Something that only its device knows, until that has had a quorum for long enough. */
-interface Uncommitted {
+/** A stretch of time on one device, with every excuse that it had in it. */
+export interface Period {
   readonly device: string
-  readonly atMs: number
+  readonly startMs: number
+  readonly excuses: Set<Excuse>
+  /** When it last had an excuse, or else the start. */
+  excusedAtMs: number
 }
 
-interface Request extends Uncommitted {
-  /**
-   * The newest refresh token after the request. It is the one that was sent if the request failed.
-   */
-  readonly newest: string
-  readonly hasFailed: boolean
-  readonly isResend: boolean
+/** The options of `getToken` that the judge knows. Tokens are named by their refresh token. */
+export interface Wish {
+  readonly rejected?: string | undefined
+  readonly isForced?: boolean | undefined
+  readonly minTtlMs?: number | undefined
+  readonly timeoutMs?: number | undefined
+  readonly failFast?: boolean | undefined
 }
 
-interface Logout extends Uncommitted {
-  /** The logins that it certainly ends. It may end those that its device had missed, too. */
-  readonly ends: readonly object[]
+export interface Served {
+  readonly refreshToken: string
+  /** In simulated time. */
+  readonly expiresAtMs: number
+  /** True if the token says that the rate limit has kept it from meeting the options. */
+  readonly isUnmet: boolean
+}
+
+export interface TokenCall extends Period {
+  served(token: Served): string | null
+  failed(code: string): string | null
 }
 
 export class CallJudge {
+  readonly obstacles: Obstacles
   readonly #judge: Judge
   readonly #facts: Facts
-  /** For each device with a quorum, by when it has committed what it knew before it had one. */
-  readonly #caughtUpAtMs = new Map<string, number>()
-  readonly #running = new Set<string>()
+  readonly #calls = new Set<Period>()
+  /** For each device, the time since it was last known to be up to date and well. */
+  readonly #histories = new Map<string, Period>()
+  readonly #excusedAtMs = new Map<string, number>()
+  readonly #requestTimes: number[] = []
   readonly #sent = new Set<string>()
-  #request: Request | null = null
-  /** The last refresh token that was issued for a resend. */
-  #resent: string | null = null
-  #logouts: readonly Logout[] = []
-  readonly #loggedOut = new Set<object>()
-  /** The logins that a device can't tell from those before its logout, by their refresh token. */
-  readonly #withheld: (readonly [device: string, refreshToken: string])[] = []
+  /** The refresh tokens that a caller or a command wants to have replaced. */
+  readonly #unwanted = new Set<string>()
+  #retryAfter: { readonly refreshToken: string; readonly untilMs: number } | null = null
   /** For each removed device, the refresh tokens that were issued before its removal. */
   readonly #removed = new Map<string, ReadonlySet<string>>()
   readonly #revoked = new Set<string>()
@@ -86,146 +83,241 @@ export class CallJudge {
   constructor(judge: Judge, facts: Facts) {
     this.#judge = judge
     this.#facts = facts
+    this.obstacles = new Obstacles(judge, facts)
   }
 
-  /** Call this before and after each change of the facts. */
+  /** Call this before and after each change of the facts, and each second while a caller waits. */
   update(): void {
     const facts = this.#facts
-    for (const device of facts.devices) {
-      const waitMs = this.#running.has(device) ? COMMIT_AFTER_OUTAGE_MS : COMMIT_MS
-      if (!facts.hasQuorum(device)) this.#caughtUpAtMs.delete(device)
-      else if (!this.#caughtUpAtMs.has(device))
-        this.#caughtUpAtMs.set(device, facts.nowMs() + waitMs)
-      if (facts.isRunning(device)) this.#running.add(device)
-      else this.#running.delete(device)
+    this.obstacles.update()
+    const histories = facts.devices().map((device) => this.historyOf(device))
+    for (const period of [...histories, ...this.#calls]) {
+      if (!facts.isRunning(period.device)) continue
+      for (const excuse of this.obstacles.excusesOf(period.device)) {
+        period.excuses.add(excuse)
+        period.excusedAtMs = facts.nowMs()
+        this.#excusedAtMs.set(period.device, facts.nowMs())
+      }
     }
-    const [request, nowMs] = [this.#request, facts.nowMs()]
-    if (request?.hasFailed === false && nowMs >= this.#committedAtMs(request)) this.#request = null
-    for (const logout of this.#logouts)
-      if (nowMs >= this.#committedAtMs(logout)) this.#committed(logout)
   }
 
-  #committedAtMs({ atMs, device }: Uncommitted): number {
-    return Math.max(atMs + COMMIT_MS, this.#caughtUpAtMs.get(device) ?? Infinity)
+  /** Empty if the device is owed a token now. */
+  excuses(device: string): readonly Excuse[] {
+    this.update()
+    return this.obstacles.excusesOf(device)
   }
 
-  #committed(logout: Logout): void {
-    for (const login of logout.ends) this.#loggedOut.add(login)
-    this.#logouts = this.#logouts.filter((other) => other !== logout)
+  /** What the device may still believe, because an idle device hears nothing. */
+  historyOf(device: string): Period {
+    const history = this.#histories.get(device) ?? this.#period(device)
+    this.#histories.set(device, history)
+    return history
+  }
+
+  /** True if the device has had no excuse for longer than its longest backoff. */
+  isCalm(device: string): boolean {
+    return (
+      this.#facts.nowMs() > (this.#excusedAtMs.get(device) ?? -Infinity) + COMMIT_AFTER_OUTAGE_MS
+    )
+  }
+
+  #period(device: string): Period {
+    const startMs = this.#facts.nowMs()
+    return { device, startMs, excuses: new Set(), excusedAtMs: startMs }
+  }
+
+  #begin(device: string): Period {
+    const call = this.#period(device)
+    this.#calls.add(call)
+    this.update()
+    // Without a quorum, a device can't learn that a problem is over.
+    if (call.excuses.has(NO_QUORUM))
+      for (const old of this.historyOf(device).excuses)
+        if (old !== LOGGED_OUT) call.excuses.add(old)
+    return call
+  }
+
+  /** @returns how long the call took. */
+  #end(call: Period): number {
+    this.update()
+    this.#calls.delete(call)
+    return Math.round(this.#facts.nowMs() - call.startMs)
   }
 
   // -- what the server sees ---------------------------------------------------------------------
 
-  /** Rule 5. A refresh worker may repeat a request that began before the logout. */
+  /** Rules 5 and 6. A refresh worker may repeat a request that began before the logout. */
   requested(device: string, refreshToken: string): string | null {
+    const facts = this.#facts
+    const [nowMs, isFirst, asked] = [facts.nowMs(), !this.#sent.has(refreshToken), this.#retryAfter]
     this.update()
-    const [atMs, isResend] = [this.#facts.nowMs(), this.#sent.has(refreshToken)]
+    this.obstacles.requested(device, refreshToken)
     this.#sent.add(refreshToken)
-    this.#request = { device, atMs, newest: refreshToken, hasFailed: true, isResend }
-    if (isResend || !this.#loggedOut.has(this.#judge.loginOf(refreshToken))) return null
-    return `rule 5: ${device} refreshes a login whose logout has had a quorum`
+    this.#requestTimes.push(nowMs)
+    const seconds = facts.serverFailure()?.faults?.outage?.retryAfterSeconds
+    if (seconds !== undefined) this.#retryAfter = { refreshToken, untilMs: nowMs + 1_000 * seconds }
+    if (isFirst && this.obstacles.isLoggedOut(refreshToken))
+      return `rule 5: ${device} refreshes a login whose logout has had a quorum`
+    if (asked?.refreshToken === refreshToken && nowMs < asked.untilMs - TOLERANCE_MS)
+      return `rule 6: ${device} sends before the server's Retry-After has passed`
+    if (this.#requestsSince(nowMs - 60_000) > REQUESTS_PER_MINUTE_MAX)
+      return `rule 6: ${device} floods the server`
+    const isYoung = nowMs < facts.issuedAtMs(refreshToken) + facts.lifetimeMs / 2
+    // A removal changes the keys, which takes a refresh.
+    const hasRemoval = facts.devices().some((one) => !facts.isMember(one))
+    if (!isYoung || hasRemoval || this.#unwanted.has(refreshToken)) return null
+    return `rule 6: ${device} refreshes ${refreshToken}, which nobody wants to have replaced`
   }
 
-  /** The server has issued `newest` for the last request, or has permanently rejected it. */
-  answered(newest: string): void {
-    if (this.#request?.isResend === true) this.#resent = newest
-    this.#request &&= { ...this.#request, newest, hasFailed: false }
+  #requestsSince(ms: number): number {
+    return this.#requestTimes.length - 1 - this.#requestTimes.findLastIndex((atMs) => atMs < ms)
   }
 
   revocationReceived(refreshToken: string): void {
     this.#revoked.add(refreshToken)
   }
 
+  /** The user asks for a refresh. */
+  refreshRequested(): void {
+    for (const token of this.#judge.issued()) this.#unwanted.add(token)
+  }
+
   // -- tokens -----------------------------------------------------------------------------------
 
-  /** Returns why the device isn't owed a token now, or null if it is. */
-  excuse(device: string): Excuse | "no quorum" | null {
-    this.update()
-    if (!this.#facts.hasQuorum(device)) return "no quorum"
-    const working = this.#judge.working()
-    if (working === null)
-      return this.#judge.isOver() ? "the login has ended" : "a response was destroyed"
-    const login = this.#judge.loginOf(working)
-    if (this.#withheld.some(([on, first]) => on === device && this.#judge.loginOf(first) === login))
-      return "the login has ended"
-    if (this.#request?.newest !== working) return null
-    const { atMs, device: holder, hasFailed } = this.#request
-    if (!this.#facts.areConnected(device, holder)) return "the lock holder is off or cut off"
-    const fromMs = Math.max(atMs + this.#facts.lifetimeMs, this.#caughtUpAtMs.get(holder) ?? 0)
-    return hasFailed && this.#facts.nowMs() < fromMs + RESEND_MS ? "the server failed" : null
-  }
-
-  /** How long a device that is owed a token may take to get it. */
-  progressMs(): number {
-    return PROGRESS_MS + (this.#resent === this.#judge.working() ? FAILED_REQUEST_MS : 0)
-  }
-
-  /**
-   * Rules 4 and 5. Call the result with the refresh token that was issued with the caller's access
-   * token. A cached token may be old, because an idle device sends nothing.
-   */
-  tokenRequested(device: string): (refreshToken: string, isCached: boolean) => string | null {
+  /** Rules 4 and 5. */
+  tokenRequested(device: string, wish: Wish = {}): TokenCall {
     const [issued, working] = [this.#judge.issued(), this.#judge.working()]
-    const isOwed = this.excuse(device) === null
-    return (refreshToken, isCached) => {
-      if (this.#removed.get(device)?.has(refreshToken) === false)
-        return `rule 5: ${device} gets the token of ${refreshToken}, issued after its removal`
-      // A login whose command has failed may still be committed.
-      const isReplaced = refreshToken !== working && refreshToken !== this.#judge.working()
-      if (!isOwed || isCached || !issued.has(refreshToken) || !isReplaced) return null
-      return `rule 4: ${device} gets the token of ${refreshToken}, which ${working} had replaced`
-    }
+    if (wish.isForced === true || wish.minTtlMs !== undefined) this.refreshRequested()
+    if (wish.rejected !== undefined) this.#unwanted.add(wish.rejected)
+    const call = this.#begin(device)
+    return Object.assign(call, {
+      failed: (code: string) => this.#failed(call, wish, code),
+      served: (token: Served) => {
+        const { isUnmet, refreshToken } = token
+        // A cached token may be old, because an idle device sends nothing.
+        const isCached = this.#end(call) === 0 && wish.rejected === undefined
+        if (this.#removed.get(device)?.has(refreshToken) === false)
+          return `rule 5: ${device} gets the token of ${refreshToken}, issued after its removal`
+        if (this.#facts.mismatch(device, refreshToken) !== null)
+          return `rule 4: ${device} gets the token of ${refreshToken}, which is of another server`
+        const isOld = issued.has(refreshToken)
+        if (!isOld && this.excuses(device).length === 0) this.#histories.delete(device)
+        // A login whose command has failed may still be committed.
+        const isReplaced = isOld && ![working, this.#judge.working()].includes(refreshToken)
+        const flaw =
+          isReplaced && call.excuses.size === 0 && !isCached && !isUnmet
+            ? `which ${working} had replaced`
+            : this.#flawOf(token, wish, isOld, call.excuses)
+        return flaw === null
+          ? this.#late(call)
+          : `rule 4: ${device} gets the token of ${refreshToken}, ${flaw}`
+      },
+    })
   }
 
-  /** Rule 6. A caller has waited for {@link SILENT_MS}. */
-  stillWaits(device: string, isSilent: boolean): string | null {
-    return isSilent ? `rule 6: the status of ${device} is silent while a caller waits` : null
+  #flawOf(
+    { expiresAtMs, isUnmet, refreshToken }: Served,
+    wish: Wish,
+    isOld: boolean,
+    excuses: ReadonlySet<Excuse>,
+  ): string | null {
+    const facts = this.#facts
+    const [nowMs, issuedAtMs] = [facts.nowMs(), facts.issuedAtMs(refreshToken)]
+    const endMs = issuedAtMs + facts.lifetimeMs
+    if (nowMs >= endMs) return "which has expired"
+    if (expiresAtMs > endMs + TOLERANCE_MS || expiresAtMs < endMs - 60_000)
+      return `whose expiry is wrong by ${Math.round(expiresAtMs - endMs)} ms`
+    const isHeld = [...excuses].some(({ holdsToken }) => holdsToken)
+    if (isUnmet)
+      return isHeld || this.#requestsSince(nowMs - 90_000) >= 5
+        ? null
+        : "although no rate limit applies"
+    if (refreshToken === wish.rejected) return "which it has rejected"
+    if (wish.isForced === true && isOld && excuses.size === 0)
+      return "although it has forced a refresh"
+    return endMs - nowMs < (wish.minTtlMs ?? 0) ? "which expires too soon" : null
   }
 
-  /** Rules 4 and 6. A device that was owed a token has asked for {@link progressMs}. */
-  gaveUp(device: string, error: string): string {
-    const rule = error === "LOGIN_REQUIRED" ? 6 : 4
-    return `rule ${rule}: ${device} gets ${error}, although ${this.#judge.working()} works`
+  #failed(
+    call: Period,
+    { failFast = false, timeoutMs = TIMEOUT_MS }: Wish,
+    code: string,
+  ): string | null {
+    const tookMs = this.#end(call)
+    const excuses = call.excuses.has(LOGGED_OUT) ? [LOGGED_OUT] : [...call.excuses]
+    const allowed = excuses.map(({ getToken, isTransient }): Deadlines => {
+      if (!failFast || !("TIMEOUT" in getToken)) return getToken
+      return { ...(isTransient !== true && getToken), NO_VALID_TOKEN: PROMPT_MS }
+    })
+    const isEarly = !failFast && tookMs < PROMPT_MS && excuses.every((one) => one.isTransient)
+    // The deadlines are those of a call with the default timeout.
+    if (allows(allowed, code, tookMs - (timeoutMs - TIMEOUT_MS)) && !isEarly)
+      return this.#late(call)
+    return `rule 4: ${call.device} gets ${code} after ${tookMs} ms, while ${namesOf(excuses)}`
   }
 
-  /** Rule 6. The status after a call, or `ensureLogin`, asks for a login. */
-  asksForLogin(device: string): string | null {
-    if (this.excuse(device) !== null) return null
-    return `rule 6: ${device} asks for a login, although ${this.#judge.working()} works`
+  #late({ device, excusedAtMs }: Period): string | null {
+    const waitedMs = Math.round(this.#facts.nowMs() - excusedAtMs)
+    return waitedMs > PROMPT_MS ? `rule 4: ${device} waits ${waitedMs} ms with no excuse` : null
+  }
+
+  /** Rule 4, for a program that only reads a file. It has run for longer than a caller may wait. */
+  fileHolds(device: string, refreshToken: string | null): string | null {
+    const facts = this.#facts
+    if (this.excuses(device).includes(LOGGED_OUT) && refreshToken !== null)
+      return `rule 4: the token file of ${device} outlasts its logout`
+    const { excusedAtMs, excuses } = this.historyOf(device)
+    // The file's own backoff is a minute at most.
+    if (excuses.size > 0 && facts.nowMs() < excusedAtMs + 60_000 + PROMPT_MS) return null
+    if (refreshToken !== null && facts.nowMs() < facts.issuedAtMs(refreshToken) + facts.lifetimeMs)
+      return null
+    return `rule 4: the token file of ${device} has no valid token`
   }
 
   // -- commands ---------------------------------------------------------------------------------
 
-  /** The user has authorized a login, and the server has issued this token. */
-  authorized(device: string, refreshToken: string): void {
-    this.update()
-    for (const logout of this.#logouts)
-      if (logout.device !== device) this.#withheld.push([logout.device, refreshToken])
+  /**
+   * Rule 5. Call the result with the code of the command's error, or with null.
+   *
+   * @param expected the errors that the story has provoked for this call.
+   */
+  commandGiven(
+    device: string,
+    command: Command,
+    expected: Deadlines = {},
+  ): (code: string | null) => string | null {
+    const call = this.#begin(device)
+    return (code) => {
+      const tookMs = this.#end(call)
+      const allowed = [expected, ...[...call.excuses].map((one) => one.commands?.[command] ?? {})]
+      if (code === null ? tookMs <= COMMAND_MS : allows(allowed, code, tookMs)) return null
+      const end = `${code ?? "success"} after ${tookMs} ms`
+      return `rule 5: ${command} on ${device} ends with ${end}, while ${namesOf(call.excuses)}`
+    }
   }
 
-  /**
-   * Rule 5. `outcome` is the refresh token of the login that the command returned, or its error.
-   */
-  loginEnded(device: string, authorized: string | null, outcome: string): string | null {
-    if (outcome !== authorized) {
-      if (!this.#facts.hasQuorum(device)) return null
-      return `rule 5: a login on ${device}, which has a quorum, ends with ${outcome}`
-    }
-    for (const logout of this.#logouts) if (logout.device === device) this.#committed(logout)
-    if (this.#judge.working() === authorized) return null
+  /** Rule 5. A login has succeeded, and has returned the token of `returned`. */
+  loggedIn(device: string, authorized: string | null, returned: string): string | null {
+    this.update()
+    this.obstacles.loggedIn(device)
+    if (returned === authorized && this.#judge.working() === authorized) return null
     return `rule 5: the login on ${device} has succeeded, but ${authorized} isn't in use`
   }
 
-  /** Rule 5. Call the result if the command succeeds, with true if it confirms a revocation. */
-  logoutRequested(device: string): (isRevoked: boolean) => string | null {
+  /** Rule 5. Call the result if the command succeeds, with what it says about a revocation. */
+  logoutRequested(device: string): (isRevoked: boolean | null) => string | null {
+    const failure = this.#facts.serverFailure()
     // Without a quorum, or while another device has the newest token, it can only name its own.
-    const newest = this.excuse(device) === null ? this.#judge.working() : null
-    const isCurrent = this.#facts.nowMs() >= (this.#caughtUpAtMs.get(device) ?? Infinity)
-    const ends = this.#judge.loginsServed(isCurrent ? undefined : device)
+    const isInformed = this.excuses(device).every((excuse) => excuse === failure)
+    const newest = isInformed ? this.#judge.working() : null
+    const succeeded = this.obstacles.logoutRequested(device)
     return (isRevoked) => {
-      this.#logouts = [...this.#logouts, { device, atMs: this.#facts.nowMs(), ends }]
-      if (!isRevoked || newest === null || this.#revoked.has(newest)) return null
-      return `rule 5: ${device} confirms a revocation, but the server wasn't told ${newest}`
+      succeeded()
+      if (isRevoked === null || newest === null) return null
+      if (isRevoked ? this.#revoked.has(newest) : failure !== null) return null
+      return isRevoked
+        ? `rule 5: ${device} confirms a revocation, but the server hasn't taken ${newest}`
+        : `rule 5: ${device} doesn't confirm a revocation, although the server works`
     }
   }
 
@@ -233,24 +325,8 @@ export class CallJudge {
   removed(device: string): void {
     this.#removed.set(device, this.#judge.issued())
   }
+}
 
-  /** Rule 7. Call the result when the user has done what the status of the device says. */
-  adviceTaken(device: string): () => string | null {
-    const before = this.#judge.working()
-    return () => {
-      if (before === null || this.#judge.working() !== null) return null
-      return `rule 7: the advice on ${device} has cost the login, although ${before} worked`
-    }
-  }
-
-  /** What the judge still expects of the device. Devices with the same value are judged alike. */
-  expectationsOf(device: string): readonly unknown[] {
-    const excuse = this.excuse(device)
-    const isHolder = this.#request?.device === device
-    return [
-      excuse,
-      isHolder ? this.#request?.hasFailed : null,
-      this.#logouts.some((logout) => logout.device === device),
-    ]
-  }
+function allows(allowed: readonly Deadlines[], code: string, tookMs: number): boolean {
+  return allowed.some((deadlines) => tookMs <= (deadlines[code] ?? -Infinity) + TOLERANCE_MS)
 }

@@ -1,137 +1,217 @@
-/** The steps of an ordinary day, and a day that a seed draws from them. */
+/** The steps of an ordinary day, such as "m0 logs in" and "two hours pass". */
 
-import { seededRandom } from "../../../src/core/base/random.ts"
-import { nameOf } from "../story/hearing.ts"
-import type { Counts } from "../story/tally.ts"
-import { pick } from "../world/pick.ts"
 import type { Device } from "../availability/device.ts"
 import { HOUR_MS } from "../availability/household.ts"
-import { type DayOptions, OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
+import { leaveAsleep, leaveRunning } from "./absences.ts"
+import {
+  duringRefresh,
+  meetFailure,
+  needNewToken,
+  needToken,
+  waitForRecovery,
+  waitThrough,
+  work,
+} from "./callers.ts"
+import {
+  ensureLogin,
+  failToLogIn,
+  logIn,
+  logOut,
+  remove,
+  revokeDuring,
+  takeOverIfSafe,
+} from "./commands.ts"
+import { acceptRisk, followAdvice, handOver, loseReplaceable, travel } from "./offers.ts"
+import type { OrdinaryDay } from "./ordinary-day.ts"
+import { reinstall, restartAs } from "./installations.ts"
+import {
+  BAD_GATEWAY,
+  REFUSED_CONNECTION,
+  REVOCATION_FAILURES,
+  SERVER_FAILURES,
+} from "./server-failures.ts"
 
-/** `other` is the next device of the household. */
+/** The device is switched on first. `other` is the next one of the household. */
 type DeviceAct = (day: OrdinaryDay, device: Device, other: Device) => Promise<unknown>
+type DeviceActs = Readonly<Record<string, DeviceAct>>
+type Events = Readonly<Record<string, (day: OrdinaryDay) => unknown>>
 
-/** Each of these first switches its device on. */
-const ON_A_DEVICE: Readonly<Record<string, DeviceAct>> = {
-  "needs a token": (day, device) => day.needToken(device),
-  "has its token rejected": async (day, device) => {
-    if ((await day.rejectToken(device)) !== null) await day.needToken(device)
-  },
-  "ensures a login": (day, device) => day.ensureLogin(device),
-  "logs in": (day, device) => day.logIn(device),
-  "logs out": (day, device) => day.logOut(device, false),
-  "logs out and revokes": (day, device) => day.logOut(device, true),
-  "logs out offline and quits": (day, device) =>
-    day.around.offlineUntilItQuits(device, () => day.logOut(device, false)),
-  "takes over if that is safe": (day, device) => day.takeOverIfSafe(device),
-  "follows the advice": (day, device) => day.followAdvice(device),
-  "removes the other": (day, device, other) => day.remove(device, other),
-  leaves: (day, device) => day.leave(device),
-  quits: (day, device) => day.around.quit(device),
+const BASIC_ACTS: DeviceActs = {
+  "needs a token": (day, device) => needToken(day, device),
+  "ensures a login": ensureLogin,
+  "follows the advice": followAdvice,
+  "has its token rejected": (day, device) => needNewToken(day, device),
+  "takes over if that is safe": (day, device) => takeOverIfSafe(day, device),
+  "logs in": logIn,
+  "logs out": (day, device) => logOut(day, device, false),
+  "logs out and revokes": (day, device) => logOut(day, device, true),
+  "logs out offline and shuts down": (day, device) =>
+    day.around.offlineUntilShutdown(device, () => logOut(day, device, false)),
+  "removes the other": remove,
+  leaves: (day, device) => remove(day, device, device),
+  "shuts down": (day, device) => day.around.shutDown(device),
   sleeps: (day, device) => day.around.sleep(device),
   "loses power with a new token": losePowerWithNewToken,
-  "gets a 502 for a refresh": async (day, device) => {
-    const { server } = day.home.world
-    if ((await day.rejectToken(device)) === null) return
-    server.setFaults({ outage: { status: 502 } })
-    await day.needToken(device)
-    server.setFaults({ outage: null })
-  },
+  "meets a 502": (day, device) => meetFailure(day, device, BAD_GATEWAY),
 }
 
-const ONLY_IN_SEEDS: Readonly<Record<string, DeviceAct>> = {
+const FURTHER_ACTS: DeviceActs = {
+  "declines a login": (day, device) => failToLogIn(day, device, "DECLINED"),
+  "gets a login without a refresh token": (day, device) => failToLogIn(day, device, "LOGIN_FAILED"),
+  restarts: (day, device) => restartAs(day, device, day.versions.of(device.name)),
+  "is rolled back": (day, device) => restartAs(day, device, "first"),
+  "needs a token at once": (day, device) => needNewToken(day, device, { failFast: true }),
+  "needs a token for half an hour": (day, device) =>
+    needToken(day, device, { minTtlMs: HOUR_MS / 2 }),
+  "forces a refresh": (day, device) => needToken(day, device, { mode: "force" }),
+  "waits through 15 s without the server": (day, device) => waitForServer(day, device, 15_000),
+  "waits through 100 s without the server": (day, device) => waitForServer(day, device, 100_000),
+  "waits through 40 s without the storage": async (day, device) => {
+    await day.around.setStorage(false)
+    await waitThrough(day, device, 40_000, () => void day.around.setStorage(true))
+  },
+  "waits for the recovery": waitForRecovery,
+  "works for an hour": work,
+  "wakes after two hours": async (day, device) => {
+    await day.around.sleep(device)
+    await day.home.runFor(2 * HOUR_MS)
+    await day.around.switchOn(device)
+  },
+  "travels if it works alone": travel,
+  "hands over to its successor": handOver,
+  "loses a replaceable peer": loseReplaceable,
+  "accepts the first risk": (day, device) => acceptRisk(day, device, 0),
+  "accepts the last risk": (day, device) => acceptRisk(day, device, -1),
+  "is updated with a scope": (day, device) => restartAs(day, device, "with a scope"),
+  "is updated with another server": (day, device) => restartAs(day, device, "with another server"),
+  "is reinstalled": reinstall,
+  quits: (day, device) => day.around.quit(device),
+  "is killed during a refresh": (day, device) =>
+    duringRefresh(day, device, () => day.around.kill(device)),
+}
+
+const RARE_ACTS: DeviceActs = {
+  "keeps a token file": async (day, device) => day.keepTokenFile(device),
   "comes home": (day, device) => day.around.move(device, "home"),
   "goes away": (day, device) => day.around.move(device, "away"),
   "loses power": (day, device) => day.around.losePower(device),
   "loses power before the response": (day, device) =>
-    day.duringRefresh(device, async () => day.around.losePowerNow(device)),
+    duringRefresh(day, device, () => day.around.losePowerNow(device)),
   "quits during a refresh": (day, device) =>
-    day.duringRefresh(device, () => day.around.quitNow(device)),
+    duringRefresh(day, device, () => day.around.quitNow(device)),
   "confirms a safe takeover after the other lost power": (day, device, other) =>
-    day.takeOverIfSafe(device, async () => {
+    takeOverIfSafe(day, device, async () => {
       await day.around.switchOn(other)
       await losePowerWithNewToken(day, other)
     }),
 }
 
-const FOR_ALL: Readonly<Record<string, (day: OrdinaryDay) => unknown>> = {
-  "two hours pass": (day) => day.home.runFor(2 * HOUR_MS),
-  "the provider ends the grant": (day) => day.endGrant(),
-  "the storage fails": (day) => day.around.setStorage(false),
+const FAILED_REFRESHES: DeviceActs = Object.fromEntries(
+  SERVER_FAILURES.map((failure): [string, DeviceAct] => [
+    `meets ${failure.name}`,
+    (day, device) => meetFailure(day, device, failure),
+  ]),
+)
+
+const FAILED_REVOCATIONS: DeviceActs = Object.fromEntries(
+  REVOCATION_FAILURES.map((failure): [string, DeviceAct] => [
+    `revokes and meets ${failure.name}`,
+    (day, device) => revokeDuring(day, device, failure),
+  ]),
+)
+
+const BASIC_EVENTS: Events = {
   "the storage is back": (day) => day.around.setStorage(true),
+  "two hours pass": (day) => day.home.runFor(2 * HOUR_MS),
+  "the provider ends the grant": (day) => day.provider.endGrant(),
+  "the storage fails": (day) => day.around.setStorage(false),
+}
+
+const FURTHER_EVENTS: Events = {
+  "five minutes pass": (day) => day.home.runFor(300_000),
+  "half an hour passes": (day) => day.home.runFor(HOUR_MS / 2),
+  "two months pass": (day) => leaveRunning(day, 61),
+  "all sleep for three months": (day) => leaveAsleep(day, 91),
 }
 
 function losePowerWithNewToken(day: OrdinaryDay, device: Device): Promise<void> {
-  return day.duringRefresh(device, () => day.around.losePowerAfterResponse(device))
+  return duringRefresh(day, device, () => day.around.losePowerAfterResponse(device))
 }
 
-/** The steps of the short days, such as "m0 logs in" and "two hours pass". */
-export const SHORT_DAY_STEPS: readonly string[] = [
-  ...["m0", "m1"].flatMap((name) => Object.keys(ON_A_DEVICE).map((act) => `${name} ${act}`)),
-  ...Object.keys(FOR_ALL),
-]
+function waitForServer(day: OrdinaryDay, device: Device, outageMs: number): Promise<void> {
+  day.provider.fail(REFUSED_CONNECTION)
+  return waitThrough(day, device, outageMs, () => day.provider.fail(null))
+}
+
+type Names<Kind extends string> = Readonly<Record<Kind, readonly string[]>>
+
+/** What a device can do. A step puts its name in front. */
+export const ACTS: Names<"basic" | "further" | "rare" | "refreshes" | "revocations"> = {
+  basic: Object.keys(BASIC_ACTS),
+  further: Object.keys(FURTHER_ACTS),
+  rare: Object.keys(RARE_ACTS),
+  refreshes: Object.keys(FAILED_REFRESHES),
+  revocations: Object.keys(FAILED_REVOCATIONS),
+}
+
+export const EVENTS: Names<"basic" | "further"> = {
+  basic: Object.keys(BASIC_EVENTS),
+  further: Object.keys(FURTHER_EVENTS),
+}
+
+const ALL_ACTS: DeviceActs = {
+  ...BASIC_ACTS,
+  ...FURTHER_ACTS,
+  ...RARE_ACTS,
+  ...FAILED_REFRESHES,
+  ...FAILED_REVOCATIONS,
+}
+const ALL_EVENTS: Events = { ...BASIC_EVENTS, ...FURTHER_EVENTS }
 
 /**
- * Nothing happens if the step is for a device that the user has removed.
+ * Nothing happens if the day is over, or if the step is for a device that the user has removed.
  *
  * @throws RangeError if there is no such step.
  */
 export async function takeStep(day: OrdinaryDay, step: string): Promise<void> {
-  const { devices } = day.home
-  const at = devices.findIndex(({ member }) => step.startsWith(`${nameOf(member)} `))
-  const [device, other] = [devices[at], devices[(at + 1) % devices.length]]
-  const name = step.slice(step.indexOf(" ") + 1)
-  const [forAll, act] = [FOR_ALL[step], ON_A_DEVICE[name] ?? ONLY_IN_SEEDS[name]]
-  if (forAll !== undefined) await forAll(day)
+  if (day.isOver) return
+  const { devices } = day.around
+  const [, at, name = ""] = /^m(\d) (.*)/.exec(step) ?? []
+  const [device, other] = [devices[Number(at)], devices[(Number(at) + 1) % devices.length]]
+  const [event, act] = [ALL_EVENTS[step], ALL_ACTS[name]]
+  day.note?.(`-- ${step}`)
+  if (event !== undefined) await event(day)
   else if (act === undefined || device === undefined || other === undefined)
     throw new RangeError(`there is no step "${step}"`)
   else if (day.around.isMember(device)) {
     await day.around.switchOn(device)
     await act(day, device, other)
   }
-  await day.home.runFor(PAUSE_MS)
+  await day.pause()
 }
 
-export interface Verdict {
-  /** The broken rule, with the steps that led to it. Null if there is none. */
-  readonly violation: string | null
-  readonly counts: Readonly<Counts>
-}
-
-const STEPS_PER_SEED = 16
-/** These get further chances, because little is owed while there is no login or no quorum. */
-const REPAIRS = {
-  onADevice: ["follows the advice", "follows the advice", "logs in", "comes home"],
-  forAll: ["the storage is back"],
-}
-/** Little can follow these, so only one seed in this many has them. */
-const PARTING = { steps: ["leaves", "removes the other"], every: 4 }
-
-/** Draws the devices, the server's habits, the steps and the pauses between them. */
-export async function liveSeededDay(seed: number): Promise<Verdict> {
-  const random = seededRandom(seed)
-  const either = (): boolean => random() < 0.5
-  const options: DayOptions = {
-    devices: pick(random, [2, 2, 3] as const),
-    habits: { hasOneGrant: either(), revokesPrevious: either(), revokesFamily: either() },
-    seed,
+/**
+ * The running devices ask for a token as things are, and again when the storage is back and the
+ * tokens have expired. Only then are the others switched on. No device moves.
+ */
+export async function endDay(day: OrdinaryDay): Promise<void> {
+  if (day.isOver) return
+  const { around, home } = day
+  const running = around.devices.filter(({ isOn }) => isOn)
+  const inTurn = async (devices: Iterable<Device>): Promise<void> => {
+    for (const device of devices) {
+      await around.switchOn(device)
+      await needToken(day, device)
+      await day.pause()
+    }
   }
-  const mayPart = random() < 1 / PARTING.every
-  const forAll = [...Object.keys(FOR_ALL), ...REPAIRS.forAll]
-  const acts = [...Object.keys({ ...ON_A_DEVICE, ...ONLY_IN_SEEDS }), ...REPAIRS.onADevice].filter(
-    (act) => mayPart || !PARTING.steps.includes(act),
-  )
-  const day = await OrdinaryDay.begin(options)
-  const steps: string[] = []
-  while (steps.length < STEPS_PER_SEED && day.violation === null) {
-    const { member } = pick(random, day.home.devices)
-    const step = random() < 0.2 ? pick(random, forAll) : `${nameOf(member)} ${pick(random, acts)}`
-    steps.push(step)
-    await takeStep(day, step)
-    await day.home.runFor(pick(random, [0, 0, 300_000, HOUR_MS / 2]))
-  }
-  if (day.violation === null) await day.end()
-  const setting = `${options.devices} devices, ${JSON.stringify(options.habits)}`
-  const violation = day.violation && `${day.violation}, with ${setting}, after: ${steps.join(", ")}`
-  return { violation, counts: day.counts }
+  day.note?.("-- the day ends")
+  for (const device of running) await needToken(day, device)
+  await around.setStorage(true)
+  await home.runFor(2 * HOUR_MS)
+  await inTurn(new Set([...running, ...around.devices]))
+  if (running.length === around.devices.length) return
+  // A device that returns may release the lock, or harm the login of the others.
+  await home.runFor(HOUR_MS)
+  await inTurn(around.devices)
 }

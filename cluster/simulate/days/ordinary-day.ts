@@ -1,369 +1,222 @@
 /**
- * A user's devices with the default options, used through the session as an application uses them.
- * A day is a list of steps. Nothing heals by itself, and the judge decides after every call.
- *
- * Only HTTP and the browser are replaced. The server has one grant or several, may revoke the
- * previous access token, and may ignore the revocation of a replaced token.
+ * A user's devices with the default options, used through the session as an application uses them,
+ * and the judges that watch them. A day is a list of steps (`day-steps.ts`). Nothing heals by
+ * itself. Only HTTP, IPC and the browser are replaced.
  */
 
-import { isQuorateError } from "../../../src/core/base/errors.ts"
-import { advise } from "../../../src/core/status/advice.ts"
-import { describeStage } from "../../../src/core/status/describe.ts"
-import type { LoginOptions } from "../../../src/session/types.ts"
-import { CallJudge, type Facts, SILENT_MS } from "./call-judge.ts"
+import type { Device } from "../availability/device.ts"
+import { HOUR_MS, Household } from "../availability/household.ts"
 import { Hearing, nameOf } from "../story/hearing.ts"
+import type { Judge } from "../story/judge.ts"
 import { count, type Counts } from "../story/tally.ts"
 import { refreshTokenOf, type ServerHabits } from "../world/server.ts"
 import { IGNORE_ALL, watchWithBoth, type WorldWatch } from "../world/watch.ts"
-import type { Device } from "../availability/device.ts"
-import { HOUR_MS, Household } from "../availability/household.ts"
+import { CallJudge } from "./call-judge.ts"
+import { type Excuse, namesOf } from "./excuses.ts"
+import type { Facts } from "./obstacles.ts"
+import { Provider } from "./provider.ts"
+import { Screen } from "./screen.ts"
+import { StatusJudge } from "./status-judge.ts"
 import { Surroundings } from "./surroundings.ts"
+import { TokenFile } from "./token-file.ts"
+import { Versions } from "./versions.ts"
 
 export interface DayOptions {
-  /** Two devices have a storage witness, and are apart. Three have none, and are together. */
   readonly devices: 2 | 3
+  /** Devices with a storage witness begin apart, and those without one together. */
+  readonly hasStorage: boolean
   readonly habits: ServerHabits
   readonly seed: number
 }
 
 /** The time between two steps. */
 export const PAUSE_MS = 30_000
-/** How long an application waits after a failed call. */
-const RETRY_MS = 5_000
-/** How long the user waits for a login to complete. */
-const LOGIN_MS = 45_000
-/** How long a takeover gets to take effect. */
-const TAKEOVER_MS = 300_000
 
 export class OrdinaryDay {
   readonly home: Household
   readonly around: Surroundings
+  readonly provider: Provider
+  readonly versions: Versions
+  readonly judge: Judge
+  readonly calls: CallJudge
+  readonly statuses: StatusJudge
+  /** Gets a line for each call, banner and request. */
+  note: ((line: string) => void) | undefined
   /** The calls, logins and storage writes, and each excuse. */
   readonly #counts: Counts = {}
   readonly #hearing: Hearing
-  readonly #calls: CallJudge
-  /** The refresh token of the login that the running command has got from the server. */
-  #authorized: string | null = null
-  #loginEnded: () => void = () => {}
-  #isEnsuringLogin = false
+  readonly #screens = new Map<Device, Screen>()
+  readonly #tokenFiles = new Map<Device, TokenFile>()
+  /** The first broken rule or null, once the day is over. */
+  #verdict: string | null | undefined
 
-  private constructor(home: Household, hearing: Hearing) {
+  private constructor(home: Household, hearing: Hearing, provider: Provider, versions: Versions) {
+    this.versions = versions
     this.home = home
+    this.provider = provider
+    this.judge = hearing.judge
     this.#hearing = hearing
-    this.around = new Surroundings(home, () => this.#calls.update())
-    this.#calls = new CallJudge(hearing.judge, this.#facts())
-    hearing.calls = this.#calls
-    home.userAuthorizes = (device) => this.#authorize(device)
-    this.#calls.update()
+    provider.update = () => this.calls.update()
+    this.around = new Surroundings(home, {
+      update: provider.update,
+      started: (device) => this.#started(device),
+      woke: (device) => this.statuses.busy(device.name),
+    })
+    const facts = this.#facts()
+    this.calls = hearing.calls = new CallJudge(hearing.judge, facts)
+    this.statuses = new StatusJudge(this.calls, facts)
+    this.calls.update()
+    for (const device of home.devices) this.#started(device)
   }
 
-  static async begin({ devices, habits, seed }: DayOptions): Promise<OrdinaryDay> {
+  static async begin({ devices, habits, hasStorage, seed }: DayOptions): Promise<OrdinaryDay> {
     let day: OrdinaryDay | null = null
     let world: Household["world"]
     const hearing = new Hearing(() => world)
-    const traffic: WorldWatch = { ...IGNORE_ALL, message: () => day?.around.noteTraffic() }
+    const provider = new Provider(() => world, hearing.judge)
+    const versions = new Versions(hearing.judge, (wrong) => hearing.report(wrong))
+    const traffic: WorldWatch = {
+      ...IGNORE_ALL,
+      message: () => day?.around.noteTraffic(),
+      judged: ({ member, refreshToken }, status) =>
+        day?.note?.(`${nameOf(member)} sends ${refreshToken}: ${status}`),
+    }
     const home = await Household.loggedIn({
       invited: devices === 2 ? ["full"] : ["full", "full"],
-      hasStorageWitness: devices === 2,
+      hasStorageWitness: hasStorage,
+      hasCommitter: true,
+      adapt: (device, options) => provider.adapt(versions.adapt(device, options)),
+      providerOf: (device) => versions.starts(device),
       seed,
       judge: hearing.judge,
       watch: watchWithBoth(hearing.watch, traffic),
       prepare: (given) => {
         world = given
         world.server.habits = habits
+        if (world.storage !== null) world.storage.wantsVote = ({ at }) => devices > 2 && at >= 2
       },
     })
-    day = new OrdinaryDay(home, hearing)
-    if (devices === 2) for (const device of home.devices) await day.around.move(device, "away")
+    day = new OrdinaryDay(home, hearing, provider, versions)
+    if (hasStorage) for (const device of home.devices) await day.around.move(device, "away")
     await home.runFor(PAUSE_MS)
     return day
   }
 
   #facts(): Facts {
-    const { around, home } = this
-    const named = new Map(home.devices.map((device) => [nameOf(device.member), device]))
-    const device = (name: string): Device => named.get(name) as Device
+    const { around, home, provider } = this
+    const device = (name: string): Device => home.devices.find((one) => one.name === name) as Device
     return {
-      devices: [...named.keys()],
       lifetimeMs: HOUR_MS,
+      devices: () => home.devices.map(({ name }) => name),
       nowMs: () => home.nowMs,
       isRunning: (name) => device(name).isOn,
+      isMember: (name) => around.isMember(device(name)),
       hasQuorum: (name) => around.hasQuorum(device(name)),
+      quitAtMs: (name) => around.quitAtMs(device(name)),
       areConnected: (name, other) => around.areConnected(device(name), device(other)),
+      serverFailure: () => provider.failure,
+      mismatch: (name, refreshToken) => this.versions.mismatch(name, refreshToken),
+      issuedAtMs: (refreshToken) => home.world.server.issuedAtMs(refreshToken),
     }
+  }
+
+  #started(device: Device): void {
+    const { name } = device
+    this.statuses.busy(name)
+    const screen = new Screen(device.application.session, (banner) => {
+      this.note?.(`${name} shows ${banner.stage} (${banner.cause}) ${banner.offers.join()}`)
+      this.report(this.statuses.shown(name, banner))
+    })
+    this.#screens.set(device, screen)
+    this.#tokenFiles.get(device)?.keep(device)
+  }
+
+  keepTokenFile(device: Device): void {
+    const file = this.#tokenFiles.get(device) ?? new TokenFile()
+    this.#tokenFiles.set(device, file)
+    this.statuses.busy(device.name)
+    file.keep(device)
+  }
+
+  stopTokenFiles(): void {
+    for (const file of this.#tokenFiles.values()) file.stop()
+    this.#tokenFiles.clear()
+  }
+
+  screenOf(device: Device): Screen {
+    return this.#screens.get(device) as Screen
+  }
+
+  /** Empty if the device is owed a token. */
+  excuses(device: Device): readonly Excuse[] {
+    return this.calls.excuses(device.name)
+  }
+
+  /** Lets the time between two steps pass, and then looks at each running application. */
+  async pause(): Promise<void> {
+    await this.home.runFor(PAUSE_MS)
+    for (const device of this.around.devices.filter(({ isOn }) => isOn)) {
+      this.report(this.statuses.shown(device.name, this.screenOf(device).banner))
+      const file = this.#tokenFiles.get(device)
+      if (file !== undefined) this.report(this.calls.fileHolds(device.name, file.content))
+    }
+  }
+
+  report(wrong: string | null): void {
+    if (wrong !== null) this.note?.(wrong)
+    this.#hearing.report(wrong)
+  }
+
+  count(what: string): void {
+    count(this.#counts, what)
+  }
+
+  /**
+   * Ends the day with an act whose effects the judges can't follow, such as a recovery.
+   *
+   * @param act returns the rule that it has found broken, or null.
+   */
+  async endWith(act: () => Promise<string | null>): Promise<void> {
+    this.#verdict = this.violation
+    const wrong = await act()
+    this.#verdict ??= wrong && `the judge's ${wrong}`
+  }
+
+  get isOver(): boolean {
+    return this.#verdict !== undefined || this.violation !== null
   }
 
   /** The first broken rule, or null. */
   get violation(): string | null {
-    return this.#hearing.violations[0] ?? null
+    return this.#verdict === undefined ? (this.#hearing.violations[0] ?? null) : this.#verdict
   }
 
   get counts(): Readonly<Counts> {
     return { ...this.#counts, "storage writes": this.home.world.storage?.counts.writes ?? 0 }
   }
 
-  // -- tokens -----------------------------------------------------------------------------------
-
-  /** Calls the API, and names a rejected token in the next call. @returns the token that worked. */
-  async needToken(device: Device): Promise<string | null> {
-    const { home } = this
-    const name = nameOf(device.member)
-    const endMs = home.nowMs + this.#calls.progressMs()
-    let excuse = this.#calls.excuse(name)
-    let rejected: string | undefined
-    count(this.#counts, "calls")
-    for (;;) {
-      const { error = "a token that the API rejects", token } = await this.#call(device, rejected)
-      const works = token !== undefined && home.world.server.accepts(token, home.nowMs)
-      if (token !== undefined && !works && rejected === undefined) {
-        rejected = token
-        continue
-      }
-      if (works && device.status().stage === "relogin")
-        this.#hearing.report(this.#calls.asksForLogin(name))
-      if (works) return token
-      excuse ??= this.#calls.excuse(name)
-      if (excuse !== null) count(this.#counts, `no token because ${because(excuse)}`)
-      else if (home.nowMs >= endMs) this.#hearing.report(this.#calls.gaveUp(name, error))
-      if (excuse !== null || this.violation !== null) return null
-      rejected = token ?? rejected
-      await home.runFor(RETRY_MS)
-    }
-  }
-
-  async #call(device: Device, rejected?: string): Promise<{ token?: string; error?: string }> {
-    const { home } = this
-    const [name, startMs] = [nameOf(device.member), home.nowMs]
-    const judge = this.#calls.tokenRequested(name)
-    const cancel = home.world.scheduler.schedule(startMs + SILENT_MS + 1, () =>
-      this.#hearing.report(this.#calls.stillWaits(name, describeStage(device.status()).silent)),
-    )
-    try {
-      const { accessToken: token } = await home.getToken(device, { rejected })
-      // While the rate limit allows no refresh, the caller gets the rejected token again.
-      const isCached = rejected === undefined ? home.nowMs === startMs : token === rejected
-      this.#hearing.report(judge(refreshTokenOf(token), isCached))
-      return { token }
-    } catch (error) {
-      return { error: codeOf(error) }
-    } finally {
-      cancel()
-    }
-  }
-
-  /**
-   * The API rejects the device's token. @returns that token, or null if it had none that worked.
-   */
-  async rejectToken(device: Device): Promise<string | null> {
-    const token = await this.needToken(device)
-    if (token !== null) this.home.world.server.rejectAccessToken(token)
-    return token
-  }
-
-  /** Begins a refresh, and calls `interrupt` once the server has issued the new pair. */
-  async duringRefresh(device: Device, interrupt: () => Promise<void>): Promise<void> {
-    const { home } = this
-    const rejected = await this.rejectToken(device)
-    if (rejected === null) return
-    const { counts } = home.world.server
-    const [before, endMs] = [counts.refreshes, home.nowMs + PAUSE_MS]
-    const ended = new AbortController()
-    device.application.session.getToken({ rejected, signal: ended.signal }).catch(() => {})
-    await home.runUntil(() => counts.refreshes > before, endMs)
-    if (counts.refreshes > before) await interrupt()
-    ended.abort()
-  }
-
-  endGrant(): void {
-    const { server } = this.home.world
-    const working = this.#hearing.judge.working()
-    if (working === null) return
-    server.revoke(server.familyOf(working) ?? 0)
-    this.#hearing.judge.revoked(working)
-  }
-
-  // -- commands ---------------------------------------------------------------------------------
-
-  async logIn(device: Device): Promise<void> {
-    const outcome = await this.#withLoginPage(async (options) => {
-      const { accessToken } = await device.application.session.login(options)
-      return refreshTokenOf(accessToken)
-    })
-    this.#hearing.report(this.#calls.loginEnded(nameOf(device.member), this.#authorized, outcome))
-  }
-
-  async ensureLogin(device: Device): Promise<void> {
-    this.#isEnsuringLogin = true
-    const outcome = await this.#withLoginPage(async (options) => {
-      await device.application.session.ensureLogin(options)
-      return refreshTokenOf(device.application.coordinator.token()?.accessToken ?? "")
-    })
-    this.#isEnsuringLogin = false
-    if (this.#authorized === null) return
-    this.#hearing.report(this.#calls.loginEnded(nameOf(device.member), this.#authorized, outcome))
-  }
-
-  /** @returns the result of the command, or the code of its error. */
-  async #withLoginPage(command: (options: LoginOptions) => Promise<string>): Promise<string> {
-    const { home } = this
-    const patience = new AbortController()
-    const cancel = home.world.scheduler.schedule(home.nowMs + LOGIN_MS, () => patience.abort())
-    this.#authorized = null
-    const options = { way: "device", progress: () => {}, signal: patience.signal } as const
-    const outcome = await home
-      .finish(command(options))
-      .catch((error: unknown) => (patience.signal.aborted ? "no result" : codeOf(error)))
-    cancel()
-    this.#loginEnded()
-    return outcome
-  }
-
-  #authorize(device: Device): ReturnType<Household["userAuthorizes"]> {
-    const { judge } = this.#hearing
-    const { server } = this.home.world
-    const name = nameOf(device.member)
-    if (this.#isEnsuringLogin) this.#hearing.report(this.#calls.asksForLogin(name))
-    if (server.habits.hasOneGrant) for (const token of judge.issued()) judge.revoked(token)
-    const minted = server.mint(this.home.nowMs)
-    count(this.#counts, "logins")
-    this.#authorized = minted.refreshToken
-    this.#loginEnded = judge.loginRequested(name, minted.refreshToken)
-    this.#calls.authorized(name, minted.refreshToken)
-    return minted
-  }
-
-  async logOut(device: Device, revoke: boolean): Promise<void> {
-    await this.#endingLogin(device, () => device.application.session.logout({ revoke }))
-  }
-
-  async #endingLogin(
-    device: Device,
-    command: () => Promise<{ readonly revoked: boolean | null }>,
-  ): Promise<void> {
-    const name = nameOf(device.member)
-    const judgeSuccess = this.#calls.logoutRequested(name)
-    const succeeded = this.#hearing.judge.logoutRequested(name)
-    const result = await this.#attempt(command())
-    if (result === null) return
-    succeeded()
-    this.#hearing.report(judgeSuccess(result.revoked === true))
-  }
-
-  /** The user accepts no risk. `meanwhile` happens while the preview is on the screen. */
-  async takeOverIfSafe(device: Device, meanwhile?: () => Promise<void>): Promise<void> {
-    const { session } = device.application
-    const preview = await this.#attempt(session.takeOver({ preview: true }))
-    if (preview?.type !== "safe") return
-    await meanwhile?.()
-    count(this.#counts, "safe takeovers")
-    await this.#attempt(session.takeOver())
-    await this.home.runFor(TAKEOVER_MS)
-  }
-
-  async remove(device: Device, other: Device): Promise<void> {
-    await this.#parting(other, device.application.session.removeMember(other.member.id))
-  }
-
-  async leave(device: Device): Promise<void> {
-    await this.#parting(device, device.application.session.leave())
-  }
-
-  /** Unless the command is refused, it may still take effect after it has failed. */
-  async #parting(device: Device, command: Promise<unknown>): Promise<void> {
-    try {
-      await this.home.finish(command)
-      this.#calls.removed(nameOf(device.member))
-    } catch (error) {
-      if (!isQuorateError(error)) throw error
-      if (error.kind === "refused") return
-    }
-    this.around.dismiss(device)
-  }
-
-  /** Takes the steps that state no risk and no condition, until a token works. */
-  async followAdvice(device: Device): Promise<void> {
-    if ((await this.needToken(device)) !== null) return
-    const status = device.status()
-    if (describeStage(status).action === null) return
-    const judge = this.#calls.adviceTaken(nameOf(device.member))
-    const { steps } = advise(status)
-    // A banner offers "log in, or open the other device", and a login is quicker.
-    const canLogInNow = steps.some((step) => step.type === "log-in" && !step.needsQuorum)
-    for (const { type } of steps) {
-      if (type === "log-in") await this.logIn(device)
-      else if (type === "fix-storage") await this.around.setStorage(true)
-      else if (type === "open" || (type === "open-holder" && !canLogInNow))
-        for (const other of this.home.devices) await this.around.switchOn(other)
-      else continue
-      count(this.#counts, "advice taken")
-      await this.home.runFor(PAUSE_MS)
-      if ((await this.needToken(device)) !== null) break
-    }
-    this.#hearing.report(judge())
-  }
-
-  /** An error of the product is a valid result. @returns null after one. */
-  async #attempt<T>(command: Promise<T>): Promise<T | null> {
-    return this.home.finish(command).catch((error: unknown) => (codeOf(error), null))
-  }
-
-  // -- the end ----------------------------------------------------------------------------------
-
-  /**
-   * The running devices ask for a token as things are, and again when the storage is back and the
-   * tokens have expired. Only then are the others switched on. No device moves.
-   */
-  async end(): Promise<void> {
-    const { around, home } = this
-    const running = home.devices.filter(({ isOn }) => isOn)
-    for (const device of running) await this.needToken(device)
-    await around.setStorage(true)
-    await home.runFor(2 * HOUR_MS)
-    await this.#inTurn([...new Set([...running, ...home.devices])])
-    if (running.length === home.devices.length) return
-    // A device that returns may release the lock, or harm the login of the others.
-    await home.runFor(HOUR_MS)
-    await this.#inTurn(home.devices)
-  }
-
-  async #inTurn(devices: readonly Device[]): Promise<void> {
-    for (const device of devices) {
-      await this.around.switchOn(device)
-      await this.needToken(device)
-      await this.home.runFor(PAUSE_MS)
-    }
-  }
-
   /** What the story, the server, the judge and each application can see, without any numbering. */
   situation(): string {
-    const { around, home } = this
-    const { server } = home.world
-    const working = this.#hearing.judge.working()
-    const newestEpoch = Math.max(...home.devices.map((one) => around.lastSeenOn(one).epoch))
-    const views = home.devices.map((device) => {
+    const { around, home, judge } = this
+    const newestEpoch = Math.max(...around.devices.map((one) => around.lastSeenOn(one).epoch))
+    const views = around.devices.map((device) => {
       const { accessToken, cause, epoch, holdsLock, stage } = around.lastSeenOn(device)
-      return JSON.stringify([
-        device.isOn ? "on" : device.member.asleep ? "asleep" : "off",
-        around.isMember(device),
+      return [
+        device.isOn ? "on" : device.member.asleep ? "asleep" : device.isUp ? "committer" : "off",
+        this.#tokenFiles.has(device),
+        this.versions.of(device.name),
         stage,
         cause,
         epoch === newestEpoch,
         holdsLock,
-        accessToken && this.#hearing.judge.ageOf(refreshTokenOf(accessToken)),
-        accessToken && server.accepts(accessToken, home.nowMs),
-        this.#calls.expectationsOf(nameOf(device.member)),
-      ])
+        accessToken && judge.ageOf(refreshTokenOf(accessToken)),
+        accessToken && home.world.server.accepts(accessToken, home.nowMs),
+        namesOf(this.excuses(device)),
+        this.calls.obstacles.debtsOf(device.name),
+      ].join()
     })
-    return JSON.stringify([around.hasStorage, working !== null, views.toSorted()])
+    const places = new Set(around.devices.map(({ place }) => place)).size
+    const shared = [around.hasStorage, judge.working() !== null, home.devices.length, places]
+    return [shared, ...views.toSorted()].join("; ")
   }
-}
-
-function because(excuse: string): string {
-  return excuse === "no quorum" ? "there is no quorum" : excuse
-}
-
-/** @throws the error if it isn't one of the product's. */
-function codeOf(error: unknown): string {
-  if (!isQuorateError(error)) throw error
-  return error.code
 }

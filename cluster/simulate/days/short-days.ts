@@ -1,107 +1,153 @@
 /**
- * Tries every short day of two computers that share a storage witness and never meet.
+ * Tries every short day, from a healthy start and from degraded ones.
  *
  * The search is breadth-first, like that of a model checker. Every step is tried after each
  * situation, but of the days that end in the same situation, only the first goes on. Two situations
- * are the same if they look alike from outside, also with the two computers exchanged.
+ * are the same if they look alike from outside, also with the computers exchanged.
  */
 
 import { count, type Counts } from "../story/tally.ts"
-import type { ServerHabits } from "../world/server.ts"
-import { SHORT_DAY_STEPS, takeStep, type Verdict } from "./day-steps.ts"
-import { OrdinaryDay } from "./ordinary-day.ts"
+import { ACTS, EVENTS } from "./day-steps.ts"
+import { type Day, DayInProgress, type Verdict } from "./live-day.ts"
 
-export type ServerName = "several grants" | "one grant"
-
-/** Between them, each habit occurs both ways. The seeds have the other combinations. */
-const SERVERS: Readonly<Record<ServerName, ServerHabits>> = {
-  "several grants": { hasOneGrant: false, revokesPrevious: true, revokesFamily: false },
-  "one grant": { hasOneGrant: true, revokesPrevious: false, revokesFamily: true },
+export interface Search {
+  readonly start: Day
+  /** A choice may consist of several steps. */
+  readonly choices: readonly Day[]
+  readonly depth: number
 }
 
-export const SERVER_NAMES: readonly ServerName[] = Object.keys(SERVERS) as ServerName[]
+const on = (names: readonly string[], acts: readonly string[]): readonly string[] =>
+  names.flatMap((name) => acts.map((act) => `${name} ${act}`))
+const split = (text: string): Day => text.split(", ")
 
-export interface ShortDay {
-  readonly server: ServerName
-  readonly steps: readonly string[]
-  /** True to go on with {@link OrdinaryDay.end}. */
-  readonly hasEnd: boolean
+/** Between these two, each habit occurs both ways. The seeds have the other combinations. */
+const SEVERAL_GRANTS = "revokes previous"
+const ONE_GRANT = "one grant, revokes families"
+const MOVE = "m0 is updated with another server"
+/** The shortest search tries these steps only after the first start. */
+const SLOW = /100 s|recovery|an hour|minutes|months|with a scope/
+
+/** Each start, with the computer that takes the next steps. */
+const STARTS: readonly (readonly [name: string, start: string])[] = [
+  ["m1", `${ONE_GRANT}, m0 has its token rejected`],
+  ["m0", `${SEVERAL_GRANTS}, m0 keeps a token file, m1 shuts down`],
+  ["m0", `${ONE_GRANT}, two hours pass, the storage fails`],
+  ["m0", `${SEVERAL_GRANTS}, two hours pass, m0 meets a 502`],
+  ["m1", `${ONE_GRANT}, m0 meets a 502, m0 shuts down, two hours pass`],
+  ["m1", `${SEVERAL_GRANTS}, m0 loses power with a new token, two hours pass`],
+  ["m0", `${ONE_GRANT}, m0 shuts down, the storage fails, m0 logs out`],
+  [
+    "m0",
+    `${SEVERAL_GRANTS}, m0 logs out, m1 logs in, the storage fails, m0 restarts, the storage is back`,
+  ],
+  ["m1", `${SEVERAL_GRANTS}, ${MOVE}, m0 follows the advice`],
+  ["m0", `${ONE_GRANT}, m1 is updated with a scope, ${MOVE}`],
+  ["m2", `three computers, ${SEVERAL_GRANTS}, m0 has its token rejected, m0 shuts down`],
+  ["m2", `three computers, no storage, ${ONE_GRANT}`],
+  ["m2", `three computers, no storage, ${SEVERAL_GRANTS}, two hours pass, m2 goes away`],
+]
+
+/** From the healthy start, the days have up to `depth` steps. From the others, half as many. */
+export function searchesOf(depth: number): readonly Search[] {
+  const search = (start: string, choices: readonly string[], steps = 1): Search => ({
+    start: split(start),
+    choices: choices.map(split),
+    depth: steps,
+  })
+  const allSteps = (name: string): readonly string[] => [
+    ...on([name], [...ACTS.basic, ...ACTS.further]),
+    ...EVENTS.basic,
+    ...EVENTS.further,
+  ]
+  const failing = (acts: readonly string[], next: string): readonly string[] =>
+    acts.map((act) => `m0 ${act}, ${next}`)
+  return [
+    ...STARTS.map(([name, start], at) => {
+      const steps = allSteps(name).filter((step) => at === 0 || depth > 2 || !SLOW.test(step))
+      return search(start, steps, Math.ceil(depth / 2))
+    }),
+    search(
+      SEVERAL_GRANTS,
+      failing(ACTS.refreshes, "m0 follows the advice, m0 waits for the recovery"),
+    ),
+    search(
+      `${ONE_GRANT}, two hours pass`,
+      failing(ACTS.refreshes, "m0 quits, m1 waits for the recovery"),
+    ),
+    search(`${SEVERAL_GRANTS}, m0 logs in`, failing(ACTS.revocations, "m0 logs in")),
+    search(SEVERAL_GRANTS, [...on(["m0", "m1"], ACTS.basic), ...EVENTS.basic], depth),
+  ]
+}
+
+/** The days that begin alike. */
+export interface Branch extends Omit<Search, "depth"> {
+  /** The situations that other days have reached. */
+  readonly seen: ReadonlySet<string>
 }
 
 export interface Lived extends Verdict {
-  /** The situation after the steps. */
-  readonly situation: string
-}
-
-export async function liveShortDay(
-  { hasEnd, server, steps }: ShortDay,
-  note?: (line: string) => void,
-): Promise<Lived> {
-  const day = await OrdinaryDay.begin({ devices: 2, habits: SERVERS[server], seed: 1 })
-  try {
-    for (const step of steps) {
-      await takeStep(day, step)
-      note?.(`${step}: ${day.situation()}`)
-    }
-    const situation = day.situation()
-    if (hasEnd) await day.end()
-    return { violation: day.violation, counts: day.counts, situation }
-  } catch (error) {
-    return { violation: String(error), counts: day.counts, situation: "" }
-  }
-}
-
-export interface Search {
-  readonly server: ServerName
-  readonly depth: number
-  /** Runs a day, perhaps on another thread. @defaultValue {@link liveShortDay} */
-  readonly live?: (day: ShortDay) => Promise<Lived>
-  /** Called with each broken rule and its steps. No day goes on after one. */
-  readonly failed: (violation: string, steps: readonly string[]) => void
-  readonly progress?: (length: number, counts: Readonly<Counts>) => void
-}
-
-/** @returns the numbers of days and situations, and the sums of what the days have counted. */
-export async function searchShortDays(search: Search): Promise<Readonly<Counts>> {
-  const { depth, failed, live = liveShortDay, progress, server } = search
-  const totals: Counts = {}
-  const seen = new Set<string>()
-
-  /** Returns the days that broke no rule. */
-  const liveAll = async (days: readonly (readonly string[])[], hasEnd: boolean) => {
-    const results = await Promise.all(
-      days.map(async (steps) => {
-        const { counts, situation, violation } = await live({ server, steps, hasEnd })
-        if (hasEnd) for (const [name, sum] of Object.entries(counts)) count(totals, name, sum)
-        if (violation !== null) failed(violation, steps)
-        return { situation, steps, violation }
-      }),
-    )
-    return results.filter(({ violation }) => violation === null)
-  }
-
-  let days: readonly (readonly string[])[] = [[]]
-  for (let length = 0; length <= depth; length += 1) {
-    // Most days have the greatest length. Of these, only one for each situation gets an end.
-    const lived = await liveAll(days, length < depth)
-    const novel = lived
-      .filter(({ situation }) => !seen.has(situation) && seen.add(situation))
-      .map(({ steps }) => steps)
-    if (length === depth) await liveAll(novel, true)
-    count(totals, "days", days.length)
-    count(totals, "situations", novel.length)
-    progress?.(length, totals)
-    days = novel.flatMap((steps) => stepsAfter(steps, server).map((step) => [...steps, step]))
-  }
-  return totals
+  readonly words: Day
+  /** The situation after the steps. Null if the day can't go on. */
+  readonly situation: string | null
 }
 
 /**
- * The storage can't be back before it has failed. No situation shows that m0 leads at first, so the
- * two servers have opposite orders, and go on with opposite ones of two mirrored days.
+ * Tries each choice after the start. One that changes nothing is followed by the next in the same
+ * world, because a new world costs more than several steps. A day gets its end if it is the first
+ * to reach its situation.
  */
-function stepsAfter(steps: readonly string[], server: ServerName): readonly string[] {
-  const hasFailed = steps.includes("the storage fails")
-  const next = SHORT_DAY_STEPS.filter((step) => hasFailed || step !== "the storage is back")
-  return server === "one grant" ? next.toReversed() : next
+export async function liveBranch({ choices, seen, start }: Branch): Promise<readonly Lived[]> {
+  const [open, known] = [[...choices], new Set(seen)]
+  const lived: Lived[] = []
+  while (open.length > 0) {
+    const begun = await DayInProgress.after(start)
+    const situationNow = (): string | null => (begun.day.isOver ? null : begun.day.situation())
+    const before = situationNow()
+    if (before === null) return [{ ...begun.verdict, words: start, situation: null }]
+    let choice: Day
+    do {
+      choice = open.shift() ?? []
+      for (const step of choice) await begun.take(step)
+      begun.day.count("days")
+    } while (open.length > 0 && situationNow() === before)
+    const situation = situationNow()
+    if (situation !== null && !known.has(situation) && known.add(situation)) await begun.end()
+    lived.push({ ...begun.verdict, words: [...start, ...choice], situation })
+  }
+  return lived
+}
+
+export interface SearchOptions {
+  /** Runs a branch, perhaps on another thread. */
+  readonly live: (branch: Branch) => Promise<readonly Lived[]>
+  /** How many branches may run at once. */
+  readonly workers: number
+  /** Called with each broken rule. No day goes on after one. */
+  readonly failed: (violation: string) => void
+}
+
+/** @returns the number of situations, and the sums of what the days have counted. */
+export async function searchShortDays(
+  { choices, depth, start }: Search,
+  { failed, live, workers }: SearchOptions,
+): Promise<Readonly<Counts>> {
+  const totals: Counts = {}
+  const seen = new Set<string>()
+  const open = [{ words: start, length: 0 }]
+  while (open.length > 0) {
+    const branches = open.splice(0, workers)
+    const results = await Promise.all(
+      branches.map(({ words }) => live({ start: words, choices, seen })),
+    )
+    for (const [at, { length }] of branches.entries())
+      for (const { counts, situation, violation, words } of results[at] ?? []) {
+        for (const [name, sum] of Object.entries(counts)) count(totals, name, sum)
+        if (violation !== null) failed(violation)
+        if (violation !== null || situation === null || seen.has(situation)) continue
+        seen.add(situation)
+        if (length + 1 < depth) open.push({ words, length: length + 1 })
+      }
+  }
+  return { ...totals, situations: seen.size }
 }

@@ -22,7 +22,18 @@ export interface Seen {
   readonly holdsLock: boolean | null
 }
 
+export interface SurroundingsListener {
+  /** Called before and after each change. */
+  readonly update: () => void
+  readonly started: (device: Device) => void
+  readonly woke: (device: Device) => void
+}
+
 export class Surroundings {
+  /** The user's computers. A reinstalled one is a new device in the old one's position. */
+  readonly devices: Device[]
+  readonly #listener: SurroundingsListener
+  readonly #quitAtMs = new Map<Device, number>()
   readonly #home: Household
   readonly #update: () => void
   readonly #dismissed = new Set<Device>()
@@ -33,11 +44,12 @@ export class Surroundings {
   #trafficAtMs = 0
   #hasStorage: boolean
 
-  /** @param update is called before and after each change. */
-  constructor(home: Household, update: () => void) {
+  constructor(home: Household, listener: SurroundingsListener) {
+    this.devices = [...home.devices]
+    this.#listener = listener
     this.#home = home
-    this.#update = update
-    this.#stayed = home.devices
+    this.#update = listener.update
+    this.#stayed = [...home.devices]
     const { storage } = home.world
     this.#hasStorage = storage !== null
     if (storage !== null) storage.fault = () => this.#storageFault()
@@ -64,10 +76,23 @@ export class Surroundings {
   hasQuorum(device: Device): boolean {
     if (!device.isOn || !this.isMember(device)) return false
     if (this.#hasStorage) return true
-    const { devices } = this.#home
-    if (this.#dismissed.size > 0) return false
+    const { devices } = this
+    if (devices.some((one) => !this.isMember(one))) return false
     if (devices.every((other) => this.areConnected(device, other))) return true
+    // Where the storage has votes, a quorum without it needs every device.
+    if (this.#home.world.storage !== null) return false
     return this.#stayed.includes(device) && this.#stayed.length > devices.length / 2
+  }
+
+  /** When its application ended, if the machine has been on with a quorum in reach since. */
+  quitAtMs(device: Device): number | null {
+    return this.#quitAtMs.get(device) ?? null
+  }
+
+  #hasQuorumInReach(device: Device): boolean {
+    const isThere = (other: Device): boolean =>
+      other === device || (other.isOn && other.place === device.place && this.isMember(other))
+    return this.isMember(device) && (this.#hasStorage || this.devices.every(isThere))
   }
 
   /** What the application shows now, or showed before its device went off. */
@@ -86,12 +111,30 @@ export class Surroundings {
     this.#change(() => this.#dismissed.add(device))
   }
 
+  replace(old: Device, device: Device): void {
+    this.#change(() => (this.devices[this.devices.indexOf(old)] = device))
+    this.#listener.started(device)
+  }
+
+  /** Its removal was refused. */
+  keep(device: Device): void {
+    this.#change(() => this.#dismissed.delete(device))
+  }
+
   async switchOn(device: Device): Promise<void> {
     if (device.isOn) return
     this.#update()
-    if (device.member.asleep) device.wake()
+    const { asleep } = device.member
+    this.#quitAtMs.delete(device)
+    if (asleep) device.wake()
     else await this.#home.finish(device.start())
     this.#changed()
+    this.#listener[asleep ? "woke" : "started"](device)
+  }
+
+  async shutDown(device: Device): Promise<void> {
+    await this.quit(device)
+    this.losePowerNow(device)
   }
 
   async quit(device: Device): Promise<void> {
@@ -103,8 +146,19 @@ export class Surroundings {
     this.#lastSeen.set(device, this.lastSeenOn(device))
     this.#update()
     await this.#home.finish(device.application.session.close())
-    device.losePower()
-    this.#changed()
+    this.#exit(device)
+  }
+
+  kill(device: Device): void {
+    this.#lastSeen.set(device, this.lastSeenOn(device))
+    this.#exit(device)
+  }
+
+  #exit(device: Device): void {
+    this.#change(() => {
+      device.exit()
+      this.#quitAtMs.set(device, this.#home.nowMs)
+    })
   }
 
   async sleep(device: Device): Promise<void> {
@@ -121,6 +175,7 @@ export class Surroundings {
 
   losePowerNow(device: Device): void {
     this.#lastSeen.set(device, this.lastSeenOn(device))
+    this.#quitAtMs.delete(device)
     this.#change(() => device.losePower())
   }
 
@@ -136,13 +191,14 @@ export class Surroundings {
     this.losePowerNow(device)
   }
 
-  /** The device reaches neither another one nor the storage during the act, and quits after it. */
-  async offlineUntilItQuits(device: Device, act: () => Promise<void>): Promise<void> {
+  /** The device reaches neither another one nor the storage during the act, and then shuts down. */
+  async offlineUntilShutdown(device: Device, act: () => Promise<void>): Promise<void> {
     const [hadStorage, { place }] = [this.#hasStorage, device]
     await this.setStorage(false)
     await this.move(device, "away")
     await act()
     await this.quitNow(device)
+    this.losePowerNow(device)
     device.place = place
     await this.setStorage(hadStorage)
   }
@@ -182,7 +238,8 @@ export class Surroundings {
 
   #changed(): void {
     const home = this.#home
-    const { devices, nowMs } = home
+    const [{ devices }, { nowMs }] = [this, home]
+    for (const one of devices) if (!this.#hasQuorumInReach(one)) this.#quitAtMs.delete(one)
     home.connect()
     if (nowMs - (this.#togetherSinceMs ?? nowMs) >= VOTES_MS) this.#stayed = devices
     const stayed = this.#stayed

@@ -62,12 +62,12 @@ export class Hearing {
     const { refreshToken } = sending
     const device = nameOf(sending.member)
     this.report(this.judge.received(device, refreshToken))
-    if (isKept || BUSY.includes(status) || server.isCurrent(refreshToken)) return
+    const isTurnedAway = isKept || BUSY.includes(status) || server.faults.outage !== null
+    if (isTurnedAway || server.isCurrent(refreshToken)) return
     const successor = status === 400 ? null : server.currentOf(server.familyOf(refreshToken) ?? 0)
     const use = { device, refreshToken, successor, isDestroyed: this.#destroyed.has(sending) }
     this.#uses.set(sending, use)
     this.judge.processed(use)
-    this.calls?.answered(successor ?? refreshToken)
   }
 
   #ended(sending: Sending, end: SendingEnd): void {

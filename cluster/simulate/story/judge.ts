@@ -13,7 +13,7 @@
  * The user of such a story accepts no risk, and never replaces a login that works because a device
  * asks for that. Stories with released versions aren't judged, because those have known faults.
  *
- * `call-judge.ts` has the rules for what an application gets while the faults last.
+ * `days/call-judge.ts` has the rules for what an application gets while the faults last.
  */
 
 /** A request that the server has processed, so that its refresh token is used up. */
@@ -143,6 +143,11 @@ export class Judge {
     return this.#uses.some((use) => use.successor === newest && this.#isLost(use)) ? null : newest
   }
 
+  /** The newest refresh token of the grant in use, whether or not it works. */
+  newest(): string | null {
+    return this.#inUse?.newest ?? null
+  }
+
   /** True if the device needs no new login, because it may serve one that works. */
   hasLogin(device: string): boolean {
     return this.working() !== null && !this.#loggedOut.has(device)
@@ -151,6 +156,12 @@ export class Judge {
   /** True if no grant is in use, or the server or a logout has ended it. */
   isOver(): boolean {
     return this.#inUse?.isOver ?? true
+  }
+
+  /** True if the story has destroyed the response to the last use of this token. */
+  isResponseLost(refreshToken: string): boolean {
+    const use = this.#uses.findLast((one) => one.refreshToken === refreshToken)
+    return use !== undefined && use.successor !== null && this.#isLost(use)
   }
 
   /** All refresh tokens so far. */

@@ -52,6 +52,10 @@ export interface Outage {
   readonly retryAfterSeconds?: number | undefined
   /** The OAuth error code. @defaultValue the response has none */
   readonly error?: string | undefined
+  /** Names in lower case. @defaultValue those of a JSON response */
+  readonly headers?: ServerAnswer["headers"] | undefined
+  /** @defaultValue JSON with the error code */
+  readonly body?: string | undefined
 }
 
 /** The faults that the server injects. They can be changed at any time. */
@@ -163,6 +167,11 @@ export interface SimulatedServer {
   accepts(accessToken: string, nowMs: number): boolean
   /** APIs reject this access token from now on. Its grant lives on. */
   rejectAccessToken(accessToken: string): void
+  /** The same for all access tokens so far. */
+  rejectAccessTokens(): void
+  /** When the token was last given out, in simulated time. */
+  issuedAtMs(refreshToken: string): number
+  readonly faults: ServerFaults
   /** It can be changed at any time. By default only `revokesFamily` is true. */
   habits: ServerHabits
   readonly counts: {
@@ -198,6 +207,7 @@ class Server implements SimulatedServer {
   habits: ServerHabits = { hasOneGrant: false, revokesPrevious: false, revokesFamily: true }
   readonly #options: SimulatedServerOptions
   readonly #rejectedAccessTokens = new Set<string>()
+  readonly #newAccessTokens: string[] = []
   readonly #issued = new Map<string, Issued>()
   readonly #current = new Map<number, string>()
   readonly #revoked = new Set<number>()
@@ -223,10 +233,7 @@ class Server implements SimulatedServer {
   post(refreshToken: string, nowMs: number, api: string | null = null, place = ""): ServerAnswer {
     this.counts.posts += 1
     const { outage, throttled, unavailable, retryAfterSeconds } = this.#faults
-    if (outage !== null) {
-      const isKept = outage.status < 500
-      return { ...answer(outage.status, { error: outage.error }, outage.retryAfterSeconds), isKept }
-    }
+    if (outage !== null) return outageAnswer(outage)
     if (throttled) return answer(429, { error: "slow_down" }, retryAfterSeconds)
     if (unavailable) return answer(503, {}, retryAfterSeconds)
     const refusal = this.#refusal(refreshToken, nowMs, place)
@@ -306,6 +313,18 @@ class Server implements SimulatedServer {
 
   rejectAccessToken(accessToken: string): void {
     this.#rejectedAccessTokens.add(accessToken)
+  }
+
+  rejectAccessTokens(): void {
+    for (const accessToken of this.#newAccessTokens.splice(0)) this.rejectAccessToken(accessToken)
+  }
+
+  issuedAtMs(refreshToken: string): number {
+    return this.#issued.get(refreshToken)?.issuedAtMs ?? -Infinity
+  }
+
+  get faults(): ServerFaults {
+    return this.#faults
   }
 
   #issue(family: number, parent: string | null, issuedAtMs: number): string {
@@ -406,7 +425,9 @@ class Server implements SimulatedServer {
 
   #accessToken(refreshToken: string, api: string | null = null): string {
     const named = api === null ? "" : `-for-${api}`
-    return `${CANARY}at-${(this.#serial += 1)}${named}-of-${refreshToken}`
+    const accessToken = `${CANARY}at-${(this.#serial += 1)}${named}-of-${refreshToken}`
+    this.#newAccessTokens.push(accessToken)
+    return accessToken
   }
 
   #reject(): ServerAnswer {
@@ -419,6 +440,22 @@ function answer(status: number, body: object, retryAfterSeconds?: number): Serve
   const headers: [string, string][] = [["content-type", "application/json"]]
   if (retryAfterSeconds !== undefined) headers.push(["retry-after", String(retryAfterSeconds)])
   return { status, headers, body: JSON.stringify(body), complete: true }
+}
+
+export function outageAnswer({
+  body,
+  error,
+  headers,
+  retryAfterSeconds,
+  status,
+}: Outage): ServerAnswer {
+  const usual = answer(status, { error }, retryAfterSeconds)
+  return {
+    ...usual,
+    headers: headers ?? usual.headers,
+    body: body ?? usual.body,
+    isKept: status < 500,
+  }
 }
 
 function idToken(sub: string): string {

@@ -6,11 +6,15 @@ import type { AttemptKey, MemberId } from "../../../src/core/refresh/types.ts"
 import type { Newcomer } from "../../../src/core/ports/commands.ts"
 import type { LogFields } from "../../../src/core/ports/log.ts"
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
+import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
 import type { SavedLogin } from "../../../src/session/standby/types.ts"
 import type { DiskImage } from "./disk.ts"
 import type { MemberRelease } from "./member-release.ts"
 import type { SimulatedCoordinator } from "./coordinator.ts"
 import type { MemoryDisk } from "./storage.ts"
+
+/** Changes the options with which a process builds its member. */
+export type AdaptOptions = (options: ClusterCoordinatorOptions) => ClusterCoordinatorOptions
 
 /** A simulated profile. Its disk and keys outlive its processes. */
 export interface SimulatedMember {
@@ -53,7 +57,7 @@ export interface SimulatedMember {
   /** The login on its disk. Null if it holds none. */
   savedLogin(): Promise<SavedLogin | null>
   /** Starts a process. With `isShortLived`, the process exits after one command. */
-  start(isShortLived?: boolean): void
+  start(isShortLived?: boolean, adapt?: AdaptOptions): void
   /** Crashes the application immediately. */
   crash(): void
   /**

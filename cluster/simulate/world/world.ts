@@ -94,6 +94,8 @@ export interface World {
   setRoute(faults: Partial<RouteFaults>): void
   /** New refresh tokens that are in flight to a running refresh worker. */
   readonly coming: ReadonlySet<string>
+  /** Lets pending promises finish before the time moves on. */
+  stir(): void
   /** Runs a user action, which may wait for the cluster. */
   ask(act: () => Promise<void>): void
   /**

@@ -1,0 +1,137 @@
+/**
+ * Decides which process of a simulated device runs the member: its application, or a committer
+ * that the application has left behind. The committer's rules are the production code.
+ */
+
+import { pause } from "../../../src/core/base/wait.ts"
+import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
+import type { Watchdog } from "../../../src/core/ports/refresh-worker.ts"
+import type { RefreshPolicy } from "../../../src/core/refresh/planner/refresh-policy.ts"
+import {
+  type CommitterMember,
+  type CommitterRole,
+  runCommitter,
+} from "../../../src/session/process/committer-life.ts"
+import type { MemberClock } from "../world/clock.ts"
+import type { AdaptOptions, SimulatedMember } from "../world/watch.ts"
+
+/** How long a process takes to start, in ms. */
+const START_MS = 300
+
+export interface ProcessesOptions {
+  readonly member: SimulatedMember
+  /** False if the application runs without a watchdog. */
+  readonly hasCommitter: boolean
+  readonly adapt: AdaptOptions
+  readonly newClock: () => MemberClock
+  /** The application has lost its primary process. */
+  readonly disconnect: () => void
+}
+
+export class Processes {
+  readonly #options: ProcessesOptions
+  readonly #marker = { exists: false, wasSet: false }
+  /** The clock of the committer. Null if none runs. */
+  #committer: MemberClock | null = null
+  /** Null unless the committer is the primary process. */
+  #role: CommitterRole | null = null
+  #application: "absent" | "waiting" | "served" = "absent"
+  #policy: RefreshPolicy | null = null
+
+  constructor(options: ProcessesOptions) {
+    this.#options = options
+  }
+
+  get committerClock(): MemberClock | null {
+    return this.#committer
+  }
+
+  /** @returns the primary process's coordinator, or null if the application has to wait for one. */
+  applicationStarts(): Coordinator | null {
+    if (this.#role === null) this.#startMember(null)
+    this.#application = this.#role?.admits() === false ? "waiting" : "served"
+    return this.#application === "served" ? this.#options.member.coordinator : null
+  }
+
+  async applicationCloses(): Promise<void> {
+    if (this.#role === null) await this.#options.member.coordinator?.close()
+  }
+
+  applicationEnded(): void {
+    this.#application = "absent"
+    if (this.#role !== null) return
+    this.#options.member.crash()
+    const isOwed = this.#marker.exists && (this.#marker.wasSet || this.#committer !== null)
+    this.#endCommitter()
+    if (isOwed) void this.#runCommitter()
+  }
+
+  machineStopped(): void {
+    this.#application = "absent"
+    this.#endCommitter()
+  }
+
+  #endCommitter(): void {
+    this.#committer?.stop()
+    this.#committer = null
+    this.#role = null
+  }
+
+  async #runCommitter(): Promise<void> {
+    const { member, newClock } = this.#options
+    const clock = (this.#committer = newClock())
+    do await pause(clock, START_MS)
+    while (member.carrying)
+    await runCommitter({
+      clock,
+      policy: this.#policy,
+      open: async (role) => this.#open(role),
+      owes: () => this.#marker.exists,
+      isEnding: () => false,
+    })
+    this.#committer = null
+  }
+
+  #open(role: CommitterRole): CommitterMember {
+    const { disconnect, member } = this.#options
+    if (!member.running) this.#startMember(role)
+    const primary = (): Coordinator => member.coordinator as Coordinator
+    const close = async (): Promise<void> => {
+      if (this.#role === null) return
+      disconnect()
+      await primary().close()
+      member.crash()
+      this.#role = null
+      if (this.#application !== "absent") this.applicationStarts()
+    }
+    return {
+      coordinator: { status: () => primary().status(), used: () => primary().used(), close },
+      clients: () => (this.#role !== null && this.#application === "served" ? 1 : 0),
+    }
+  }
+
+  #startMember(role: CommitterRole | null): void {
+    const { adapt, hasCommitter, member } = this.#options
+    this.#role = role
+    this.#marker.wasSet = false
+    member.start(false, (options) => {
+      if (!hasCommitter) return adapt(options)
+      this.#policy = options.refreshPolicy
+      const worker = { ...options.worker, watchdog: this.#watchdog(role) }
+      return adapt({ ...options, worker, refreshPolicy: role?.policy ?? options.refreshPolicy })
+    })
+  }
+
+  #watchdog(role: CommitterRole | null): Watchdog {
+    const marker = this.#marker
+    return {
+      get isArmed() {
+        return marker.exists
+      },
+      arm: () => void (marker.exists = marker.wasSet = true),
+      disarm: () => void (marker.exists = false),
+      starting: () => null,
+      limits: role?.limits,
+    }
+  }
+}

@@ -1,0 +1,281 @@
+/**
+ * Works out which excuses a device has, from what the story did and what the server saw. Like the
+ * judges that ask it, it uses no code of the product.
+ */
+
+import type { Judge } from "../story/judge.ts"
+import * as EXCUSE from "./excuses.ts"
+import type { Excuse } from "./excuses.ts"
+import type { ServerFailure } from "./server-failures.ts"
+
+/** How long a device with a quorum may take to commit a logout or the result of a refresh. */
+const COMMIT_MS = 25_000
+/** The same if its quorum has returned while it ran. It may be in a backoff of five minutes. */
+export const COMMIT_AFTER_OUTAGE_MS = 360_000
+/** How long a sender waits for a response. */
+const RESPONSE_MS = 120_000
+/** After this time, a failed request can't arrive any more. */
+const FAILED_REQUEST_MS = 150_000
+/** How long a device waits for a silent lock holder before it asks for a login. */
+const STUCK_MS = 600_000
+/** A committer does what is due within this time after its application has ended. */
+const COMMITTER_MS = 480_000
+
+/** What the story knows, because it has arranged it. */
+export interface Facts {
+  readonly lifetimeMs: number
+  devices(): readonly string[]
+  nowMs(): number
+  isRunning(device: string): boolean
+  isMember(device: string): boolean
+  /** True if the device runs, is a member, and certainly reaches a majority of the voters. */
+  hasQuorum(device: string): boolean
+  /** When its application ended, if the machine has been on with a quorum in reach since. */
+  quitAtMs(device: string): number | null
+  areConnected(device: string, other: string): boolean
+  serverFailure(): ServerFailure | null
+  /** Why the device's application can't use the login of this token. Null if it can. */
+  mismatch(device: string, refreshToken: string): Excuse | null
+  issuedAtMs(refreshToken: string): number
+}
+
+interface Request {
+  readonly device: string
+  readonly atMs: number
+  readonly refreshToken: string
+  readonly failure: ServerFailure | null
+  /** True if an earlier request with this token is in doubt. */
+  readonly isResend: boolean
+  isCommitted: boolean
+}
+
+interface Logout {
+  readonly device: string
+  readonly atMs: number
+  /** The logins that it certainly ends. It may end those that its device had missed, too. */
+  readonly ends: readonly object[]
+}
+
+export class Obstacles {
+  readonly #judge: Judge
+  readonly #facts: Facts
+  /** For each device with a quorum, by when it has committed what it knew before it had one. */
+  readonly #caughtUpAtMs = new Map<string, number>()
+  /** Since when each running device has run. */
+  readonly #running = new Map<string, number>()
+  #request: Request | null = null
+  /** The failures since the last success, and until when each may delay the next attempt. */
+  readonly #failures = new Map<ServerFailure, number>()
+  #failedRequests = 0
+  #isLoggingOut = false
+  /** The logouts that only their devices may know. */
+  #logouts: readonly Logout[] = []
+  readonly #loggedOutLogins = new Set<object>()
+  /** The devices at which the user has logged out since the last login. */
+  readonly #loggedOutDevices = new Set<string>()
+  /** The logins that a device can't tell from those before its logout, by their refresh token. */
+  readonly #withheld: (readonly [device: string, refreshToken: string])[] = []
+
+  constructor(judge: Judge, facts: Facts) {
+    this.#judge = judge
+    this.#facts = facts
+  }
+
+  update(): void {
+    const facts = this.#facts
+    const [request, failure, nowMs] = [this.#request, facts.serverFailure(), facts.nowMs()]
+    for (const device of facts.devices()) {
+      const waitMs = this.#running.has(device) ? COMMIT_AFTER_OUTAGE_MS : COMMIT_MS
+      if (!facts.hasQuorum(device)) this.#caughtUpAtMs.delete(device)
+      else if (!this.#caughtUpAtMs.has(device)) this.#caughtUpAtMs.set(device, nowMs + waitMs)
+      if (facts.isRunning(device)) this.#running.set(device, this.#running.get(device) ?? nowMs)
+      else this.#running.delete(device)
+    }
+    if (request !== null && nowMs >= this.#actsAtMs(request.device, request.atMs + COMMIT_MS))
+      request.isCommitted = true
+    if (failure !== null) {
+      const { pauseMs, laterPauseMs = pauseMs } = failure
+      const untilMs = nowMs + (this.#failedRequests > 1 ? laterPauseMs : pauseMs)
+      this.#failures.set(failure, Math.max(untilMs, this.#heldUntilMs(failure)))
+    }
+    for (const logout of this.#logouts)
+      if (nowMs >= logout.atMs + COMMIT_MS && this.#isCaughtUp(logout.device))
+        this.#committed(logout)
+  }
+
+  // -- what happens -----------------------------------------------------------------------------
+
+  requested(device: string, refreshToken: string): void {
+    const [atMs, failure, last] = [this.#facts.nowMs(), this.#facts.serverFailure(), this.#request]
+    const isResend = last?.refreshToken === refreshToken && this.#isInDoubt(last)
+    this.#request = { device, atMs, refreshToken, failure, isResend, isCommitted: false }
+    if (hasFailed(this.#request)) this.#failedRequests += 1
+    else this.#forgetFailures()
+  }
+
+  /** The user has authorized a login, and the server has issued this token. */
+  authorized(device: string, refreshToken: string): void {
+    this.#loggedOutDevices.clear()
+    for (const logout of this.#logouts)
+      if (logout.device !== device) this.#withheld.push([logout.device, refreshToken])
+  }
+
+  /** The user has pressed "try now". That ends the backoff after a rejection. */
+  retryRequested(): void {
+    for (const failure of this.#failures.keys())
+      if (failure.laterPauseMs !== undefined)
+        this.#failures.set(failure, this.#heldUntilMs(failure))
+  }
+
+  loggedIn(device: string): void {
+    for (const logout of this.#logouts) if (logout.device === device) this.#committed(logout)
+    this.#forgetFailures()
+  }
+
+  /** Call the result if the command succeeds. */
+  logoutRequested(device: string): () => void {
+    const ends = this.#judge.loginsServed(this.#isCaughtUp(device) ? undefined : device)
+    this.#isLoggingOut = true
+    return () => {
+      this.#isLoggingOut = false
+      this.#logouts = [...this.#logouts, { device, atMs: this.#facts.nowMs(), ends }]
+      this.#loggedOutDevices.add(device)
+    }
+  }
+
+  #committed(logout: Logout): void {
+    for (const login of logout.ends) this.#loggedOutLogins.add(login)
+    this.#logouts = this.#logouts.filter((other) => other !== logout)
+  }
+
+  /** After some rejections, the access token isn't replaced until it expires. */
+  #heldUntilMs({ holdsToken }: ServerFailure): number {
+    if (holdsToken !== true || this.#request === null) return -Infinity
+    return this.#facts.issuedAtMs(this.#request.refreshToken) + this.#facts.lifetimeMs
+  }
+
+  #forgetFailures(): void {
+    this.#failures.clear()
+    this.#failedRequests = 0
+  }
+
+  // -- what follows -----------------------------------------------------------------------------
+
+  /** True if a logout of this token's login has had a quorum. */
+  isLoggedOut(refreshToken: string): boolean {
+    return this.#loggedOutLogins.has(this.#judge.loginOf(refreshToken))
+  }
+
+  /** True if a failed request is in the log, and its sender is off and has missed its resend. */
+  seesAbandonedRefresh(device: string): boolean {
+    const request = this.#request
+    if (request?.isCommitted !== true || (request.failure?.faults?.outage?.status ?? 0) < 500)
+      return false
+    const expiryMs = this.#facts.issuedAtMs(request.refreshToken) + this.#facts.lifetimeMs
+    const isOver =
+      this.#facts.nowMs() >
+      Math.max(request.atMs, expiryMs, this.#running.get(device) ?? Infinity) + STUCK_MS
+    return isOver && this.#isInDoubt(request) && !this.#facts.isRunning(request.device)
+  }
+
+  isResentElsewhere(device: string): boolean {
+    const request = this.#request
+    return request !== null && request.device !== device && this.#isInDoubt(request)
+  }
+
+  /** What the device still has to tell the others. */
+  debtsOf(device: string): readonly boolean[] {
+    const request = this.#request
+    return [
+      request?.device === device && (!request.isCommitted || this.#isInDoubt(request)),
+      this.#logouts.some((logout) => logout.device === device),
+    ]
+  }
+
+  /** Empty if the device is owed a token. */
+  excusesOf(device: string): readonly Excuse[] {
+    const facts = this.#facts
+    const excuses: Excuse[] = []
+    if (!facts.isMember(device)) excuses.push(EXCUSE.REMOVED)
+    else if (this.#loggedOutDevices.has(device)) excuses.push(EXCUSE.LOGGED_OUT)
+    if (!facts.hasQuorum(device)) excuses.push(EXCUSE.NO_QUORUM)
+    if (this.#hasEnded(device)) excuses.push(EXCUSE.ENDED)
+    const newest = this.#judge.newest()
+    const mismatch =
+      newest === null || this.isLoggedOut(newest) ? null : facts.mismatch(device, newest)
+    if (mismatch !== null) excuses.push(mismatch)
+    for (const [failure, untilMs] of this.#failures)
+      if (
+        failure === facts.serverFailure() ||
+        facts.nowMs() < untilMs ||
+        this.#pausesAgain(device, failure)
+      )
+        excuses.push(failure)
+    return [...excuses, ...this.#byLastRequest(device)]
+  }
+
+  /** A machine that has just booted can't tell whether the server's `Retry-After` has passed. */
+  #pausesAgain(device: string, { faults }: ServerFailure): boolean {
+    const pauseMs = 1_000 * (faults?.outage?.retryAfterSeconds ?? 0)
+    return this.#facts.nowMs() < (this.#running.get(device) ?? -Infinity) + pauseMs
+  }
+
+  #hasEnded(device: string): boolean {
+    const judge = this.#judge
+    return (
+      judge.isOver() ||
+      this.#isLoggingOut ||
+      this.#withheld.some(([on, first]) => on === device && judge.ageOf(first) !== OTHER)
+    )
+  }
+
+  #byLastRequest(device: string): readonly Excuse[] {
+    const [request, facts, nowMs] = [this.#request, this.#facts, this.#facts.nowMs()]
+    if (request === null) return []
+    const { atMs, device: holder, isCommitted, isResend, refreshToken } = request
+    if (this.#judge.ageOf(refreshToken) === OTHER || this.isLoggedOut(refreshToken)) return []
+    const expiryMs = facts.issuedAtMs(refreshToken) + facts.lifetimeMs
+    const isApart = !facts.areConnected(device, holder)
+    const stuck = isApart && nowMs >= Math.min(atMs, expiryMs) + STUCK_MS ? [EXCUSE.STUCK] : []
+    if (!this.#isInDoubt(request)) {
+      const isAway = !isCommitted && isApart && nowMs < this.#actsAtMs(holder, atMs)
+      const isHeld = isResend && nowMs < atMs + FAILED_REQUEST_MS
+      return [
+        ...(isAway ? [EXCUSE.HOLDER_AWAY, ...stuck] : []),
+        ...(isHeld ? [EXCUSE.AFTER_RESEND] : []),
+      ]
+    }
+    const isLost = this.#judge.isResponseLost(refreshToken)
+    const lost = isLost ? [EXCUSE.DESTROYED] : []
+    const failedAtMs = atMs + (request.failure?.faults === undefined ? RESPONSE_MS : 0)
+    const dueMs = Math.max(failedAtMs + FAILED_REQUEST_MS, expiryMs, ...this.#failures.values())
+    // After a boot, the holder doesn't know how long ago it has sent.
+    const resendMs = this.#actsAtMs(holder, dueMs) + (isLost ? STUCK_MS : FAILED_REQUEST_MS)
+    if (nowMs >= resendMs) return lost
+    const wait = resendMs === Infinity ? EXCUSE.HOLDER_AWAY : EXCUSE.IN_DOUBT
+    return [...lost, wait, ...stuck, ...this.#failures.keys()]
+  }
+
+  #isInDoubt(request: Request): boolean {
+    const { failure, isResend, refreshToken } = request
+    if (failure?.token === "in doubt" || (isResend && hasFailed(request))) return true
+    return failure === null && this.#judge.isResponseLost(refreshToken)
+  }
+
+  /** By when the device, or its committer, does what is due. Infinity if it may never. */
+  #actsAtMs(device: string, dueMs: number): number {
+    const quitAtMs = this.#facts.quitAtMs(device)
+    if (quitAtMs === null) return Math.max(dueMs, this.#caughtUpAtMs.get(device) ?? Infinity)
+    return dueMs < quitAtMs + COMMITTER_MS ? Math.max(dueMs, quitAtMs + COMMIT_MS) : Infinity
+  }
+
+  #isCaughtUp(device: string): boolean {
+    return this.#facts.nowMs() >= (this.#caughtUpAtMs.get(device) ?? Infinity)
+  }
+}
+
+const OTHER = "of another login"
+
+function hasFailed({ failure }: Request): boolean {
+  return failure !== null && failure.token !== "replaced"
+}

@@ -1,0 +1,141 @@
+/**
+ * Judges what the user sees, in both directions. It continues the rules of `call-judge.ts`, and
+ * uses no code of the product either.
+ *
+ * 7. While nothing is wrong, the status asks for nothing, and is silent unless a caller has waited
+ *    for seconds. A transient problem begins silently, too. After 15 s of a wait, the status names a
+ *    true cause and what to do. It reports an ended login, and agrees with the calls.
+ * 8. Its predictions come true, and an action that it offers ends the wait. One without a warning
+ *    never costs a login that worked. `offers.ts` puts these to the test.
+ */
+
+import type { CallJudge, Period } from "./call-judge.ts"
+import { LOGGED_OUT, namesOf, PROMPT_MS } from "./excuses.ts"
+import type { Facts } from "./obstacles.ts"
+
+/** A wait is silent for at least this long, and asks for nothing for at least that long. */
+const SILENT_MS = 4_000
+const PATIENT_MS = 10_000
+/** The causes against which the user can do nothing. */
+const ONLY_TIME_HELPS = /^(http_(409|429|503|521)|slow_down|earlier_request|refused_early_.*)$/
+/** A text with a gap. */
+const UNFINISHED = /[{}]|\b(undefined|null|NaN)\b| [ ,.]/
+
+/** What an application shows if it follows the `status` events. Times are simulated times. */
+export interface Banner {
+  readonly stage: string
+  readonly cause: string | null
+  readonly text: string
+  readonly isSilent: boolean
+  readonly explains: boolean
+  /** True if it tells the user to do something, in words or with a button. */
+  readonly asks: boolean
+  /** The types of its actions. */
+  readonly offers: readonly string[]
+  readonly nextAttemptAtMs: number | null
+}
+
+export class StatusJudge {
+  readonly #calls: CallJudge
+  readonly #facts: Facts
+  /** When each device last began to need its cluster: at a start, a wake or a call. */
+  readonly #busySinceMs = new Map<string, number>()
+  readonly #predictions = new WeakMap<Period, { readonly atMs: number; readonly forMs: number }>()
+
+  constructor(calls: CallJudge, facts: Facts) {
+    this.#calls = calls
+    this.#facts = facts
+  }
+
+  busy(device: string): void {
+    this.#busySinceMs.set(device, this.#facts.nowMs())
+  }
+
+  /** Called with each new banner, and after each step. */
+  shown(device: string, banner: Banner): string | null {
+    const isLoggedOut = this.#calls.excuses(device).includes(LOGGED_OUT)
+    const { excuses } = this.#calls.historyOf(device)
+    const busyMs = this.#facts.nowMs() - (this.#busySinceMs.get(device) ?? -Infinity)
+    if (UNFINISHED.test(banner.text)) return `rule 7: ${device} shows "${banner.text}"`
+    if (isLoggedOut && banner.cause !== "logged_out")
+      return wrong(device, banner, "after its logout")
+    if (banner.stage === "relogin") {
+      if (banner.isSilent || banner.offers.length === 0)
+        return wrong(device, banner, "with no action")
+      const isTrue = [...excuses].some(({ causes }) => causes.test(banner.cause ?? ""))
+      return isTrue ? null : wrong(device, banner, `while ${namesOf(excuses)}`)
+    }
+    if (excuses.size > 0) return null
+    const mayShow = busyMs >= SILENT_MS && busyMs <= PROMPT_MS
+    if (!banner.asks && (banner.isSilent || mayShow)) return null
+    return wrong(device, banner, "while nothing is wrong")
+  }
+
+  /**
+   * Called each second while a caller waits.
+   *
+   * @param isNew true if nothing was wrong before this call.
+   */
+  waiting(call: Period, banner: Banner, isNew: boolean): string | null {
+    const { device, excusedAtMs, startMs } = call
+    const [excuses, nowMs] = [[...call.excuses], this.#facts.nowMs()]
+    const waitedMs = Math.round(nowMs - startMs)
+    const when = `${waitedMs} ms into a wait, while ${namesOf(excuses)}`
+    const isEarly =
+      (waitedMs < SILENT_MS && !banner.isSilent) || (waitedMs < PATIENT_MS && banner.asks)
+    if (isNew && isEarly && excuses.every(({ isTransient }) => isTransient))
+      return wrong(device, banner, `only ${when}`)
+    if (waitedMs < PROMPT_MS || excusedAtMs < nowMs) return null
+    const isTrue = excuses.some(({ causes }) => causes.test(banner.cause ?? ""))
+    if (banner.isSilent || !banner.explains || !isTrue) return wrong(device, banner, when)
+    const needsAction = !ONLY_TIME_HELPS.test(banner.cause ?? "")
+    return banner.asks || !needsAction ? null : wrong(device, banner, `with no action ${when}`)
+  }
+
+  /** Rule 8. Called each second while a caller waits, with the time of the last attempt. */
+  predicts(call: Period, { nextAttemptAtMs }: Banner, attemptAtMs: number): string | null {
+    const { device, excuses, startMs } = call
+    const nowMs = this.#facts.nowMs()
+    const made = this.#predictions.get(call)
+    // Without a quorum or a connection, an attempt can't be seen from outside.
+    if ([...excuses].some(({ isTransient }) => isTransient)) return null
+    // A device can't know when another one will resend.
+    if (this.#calls.obstacles.isResentElsewhere(device)) return null
+    if (made === undefined) {
+      // At first, the status may still be that from before the call.
+      if (nextAttemptAtMs !== null && nowMs >= startMs + PATIENT_MS)
+        this.#predictions.set(call, { atMs: nowMs, forMs: nextAttemptAtMs })
+      return null
+    }
+    const hasCome = attemptAtMs > made.atMs
+    if (hasCome) this.#predictions.delete(call)
+    const errorMs = Math.round(hasCome ? attemptAtMs - made.forMs : Math.max(nowMs - made.forMs, 0))
+    if (Math.abs(errorMs) <= PROMPT_MS) return null
+    return `rule 8: the next attempt of ${device} is ${errorMs} ms from its predicted time`
+  }
+
+  /** Called a moment after a call has failed. */
+  failed(device: string, banner: Banner, code: string): string | null {
+    const needsUser = code === "LOGIN_REQUIRED" || code === "NOT_A_MEMBER"
+    const isTold = needsUser ? banner.stage === "relogin" : code !== "CLIENT_REFUSED" || banner.asks
+    return isTold ? null : wrong(device, banner, `after a call has failed with ${code}`)
+  }
+
+  /** Called a moment after a caller has got a token that works. */
+  served(device: string, banner: Banner): string | null {
+    if (banner.isSilent || this.#calls.excuses(device).length > 0) return null
+    return wrong(device, banner, "although its token works")
+  }
+
+  /** `ensureLogin` opens the login page. */
+  asksForLogin(device: string): string | null {
+    const excuses = this.#calls.excuses(device)
+    if (excuses.some(({ getToken }) => "LOGIN_REQUIRED" in getToken)) return null
+    return `rule 7: ${device} asks for a login, while ${namesOf(excuses)}`
+  }
+}
+
+function wrong(device: string, { asks, cause, isSilent, stage }: Banner, when: string): string {
+  const form = asks ? "a request" : isSilent ? "nothing" : "a banner"
+  return `rule 7: ${device} shows ${form} (${stage}, ${cause}) ${when}`
+}
