@@ -68,6 +68,9 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   /** Call this with each event of the coordinator. */
   notify(event: CoordinatorEvent): void {
     if (event.type !== "status") return this.#lookIn(LOOK_AFTER_MS)
+    // A member without a login reports this while it applies entries. No event marks the end.
+    const isPassing = this.#announced?.stage === "relogin" && event.status.cause === "starting"
+    if (isPassing && this.#hasAnnounced) return this.#lookIn(LOOK_AFTER_MS)
     this.#reported = event.status
     const status = this.#read(event.status)
     if (!this.isHeard) return
