@@ -11,7 +11,8 @@ test("the messages of one refresh cost a subscriber one read of the status", () 
   onTestFinished(() => void vi.useRealTimers())
   const changes = new ChangeNotifier()
   let generation = 0
-  const status = vi.fn<() => ClusterStatus>(() => ({ ...INITIAL_CLUSTER_STATUS, generation }))
+  const ready: ClusterStatus = { ...INITIAL_CLUSTER_STATUS, stage: "ready", cause: null }
+  const status = vi.fn<() => ClusterStatus>(() => ({ ...ready, generation }))
   const coordinator = { status, watchStatus: changes.subscribe.bind(changes) }
   const heard: number[] = []
   new StatusFeed({ clock: systemClock, coordinator }).subscribe((now) => heard.push(now.generation))
