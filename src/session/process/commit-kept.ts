@@ -9,6 +9,7 @@ import type { KeyLocation } from "../../core/base/key-location.ts"
 import { atRest } from "../../io/crypto/at-rest.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { registerCommitter } from "../../io/machine/committer-files.ts"
+import { isLockFree } from "../../io/machine/lock.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
 import { keepAliveDuring } from "../keep-alive.ts"
 import { openKey } from "../profile/settings.ts"
@@ -43,8 +44,10 @@ export async function commitKept(
       ? // The profile of a standby login is encrypted with its parent's key.
         await openKey(profileDirectory(parentProfile(path) ?? path), { key: location })
       : atRest(Buffer.from(given.key, "base64"))
-  // An older primary process may have left a response without the marker.
-  if (given === undefined) writeFileSync(directory.lockMarker, "", { mode: 0o600 })
+  // An older primary process may have left a response without the marker. One that runs now commits
+  // that itself, and would never remove a marker that it doesn't know of.
+  if (given === undefined && isLockFree(directory.hostLock))
+    writeFileSync(directory.lockMarker, "", { mode: 0o600 })
   const cluster = { ...given?.cluster, members }
   const registration = registerCommitter(directory.path)
   const life = runCommitter({

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { expect, test } from "vitest"
 import { commitKept } from "../../../src/session/process/commit-kept.ts"
@@ -26,3 +26,11 @@ test.runIf(isPosix)(
     expect(readFileSync(`${helper}.asked`, "utf8")).toBe(asked)
   },
 )
+
+test("the committer of an older release exits if a primary process has finished the refresh", async () => {
+  const { profile } = await loggedIn(await server())
+
+  await commitKept(profile, undefined)
+
+  expect(existsSync(join(profile, "refreshing"))).toBe(false)
+})
