@@ -6,6 +6,7 @@
  */
 
 import { pause } from "../../core/base/wait.ts"
+import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { type CommitterLimits, OWED_RESEND_MS } from "../../core/ports/refresh-worker.ts"
@@ -32,11 +33,14 @@ export interface CommitterRole {
 }
 
 export interface CommitterMember {
-  readonly coordinator: Pick<Coordinator, "close" | "status" | "used">
+  readonly coordinator: Pick<Coordinator, "close" | "status" | "used"> &
+    Partial<Pick<Coordinator, "provider">>
   /** The number of IPC clients. 0 unless the committer is the primary process. */
   readonly clients: () => number
   /** True while one of them waits for the result of a command. */
   readonly isAnswering?: () => boolean
+  /** True while another process is the primary, whose own policy then decides about a resend. */
+  readonly isIpcClient?: () => boolean
 }
 
 /** The longest life, in ms. It leaves the last resend a minute for its response and the commit. */
@@ -86,14 +90,18 @@ export async function runCommitter(options: CommitterOptions): Promise<void> {
   }
 
   /** Resolves when the committer is done, or another process should be the primary. */
-  async function serve({ coordinator }: CommitterMember): Promise<void> {
+  async function serve({ coordinator, isIpcClient }: CommitterMember): Promise<void> {
     for (let usefulAtMs = clock.nowMs(); goesOn();) {
       const [status, nowMs] = [coordinator.status(), clock.nowMs()]
       if (STOPPED.includes(status.cause)) endsAtMs = nowMs
       if (status.quorum || !hasCaller()) usefulAtMs = nowMs
       if (hasRefusedCaller || nowMs - usefulAtMs >= YIELD_AFTER_MS) return
+      const needsConsent =
+        policy?.lastResort === "ask" &&
+        isIpcClient?.() === true &&
+        isLastResort(coordinator.provider?.()?.replayPolicy, status, clock)
       // Only a login in use is resent. The call also lets the member notice changed limits.
-      if (policy !== null && holdsLockInDoubt(status)) coordinator.used()
+      if (policy !== null && holdsLockInDoubt(status) && !needsConsent) coordinator.used()
       await pause(clock, Math.min(Math.max((nowMs - fromMs) * LOOK.share, LOOK.minMs), LOOK.maxMs))
     }
   }
@@ -114,4 +122,14 @@ export async function runCommitter(options: CommitterOptions): Promise<void> {
 
 function holdsLockInDoubt({ holder, inDoubtSince, members }: ClusterStatus): boolean {
   return inDoubtSince !== null && members.some(({ id, self }) => self && id === holder)
+}
+
+/** True if the server may revoke the login for a resend that is made now. */
+function isLastResort(
+  policy: ReplayPolicy | undefined,
+  { inDoubtSince }: ClusterStatus,
+  clock: Clock,
+): boolean {
+  if (policy?.type !== "grace") return policy === undefined || policy.type === "strict"
+  return clock.wallMs() - (inDoubtSince ?? 0) >= policy.windowSeconds * 1_000
 }

@@ -202,6 +202,7 @@ export async function openAsCommitter(
     coordinator: election.coordinator,
     clients: () => election.ipc?.clients ?? 0,
     isAnswering: () => election.ipc?.isAnswering === true,
+    isIpcClient: () => election.role === "ipc-client",
   }
 }
 

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
+import type { ProviderSettings, ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import type { Clock } from "../../../src/core/ports/clock.ts"
 import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
 import {
@@ -17,6 +18,8 @@ async function committer(policy: RefreshPolicy | null = DEFAULT_REFRESH_POLICY) 
     owes: true,
     isAnswering: false,
     isEnding: false,
+    isIpcClient: false,
+    replayPolicy: { type: "strict" } as ReplayPolicy,
     quorum: true,
     clients: 0,
     cause: "in_doubt",
@@ -25,19 +28,25 @@ async function committer(policy: RefreshPolicy | null = DEFAULT_REFRESH_POLICY) 
   const held = { holder: "a", inDoubtSince: 0, members: [{ id: "a", self: true }] }
   const coordinator = {
     status: () => ({ ...facts, ...held }) as unknown as ClusterStatus,
+    provider: () => ({ replayPolicy: facts.replayPolicy }) as ProviderSettings,
     used: () => void (seen.isUsed = true),
     close: async () => void (seen.isOpen = false),
   }
   const opened = Promise.withResolvers<CommitterRole>()
   void runCommitter({
-    clock: { nowMs: Date.now, timer } as Clock,
+    clock: { nowMs: Date.now, wallMs: Date.now, timer } as Clock,
     policy,
     owes: () => facts.owes,
     isEnding: () => facts.isEnding,
     async open(role) {
       opened.resolve(role)
       seen.isOpen = true
-      return { coordinator, clients: () => facts.clients, isAnswering: () => facts.isAnswering }
+      return {
+        coordinator,
+        clients: () => facts.clients,
+        isAnswering: () => facts.isAnswering,
+        isIpcClient: () => facts.isIpcClient,
+      }
     },
   }).then(() => (seen.hasEnded = true))
   const after = (ms: number) => vi.advanceTimersByTimeAsync(ms).then(() => seen)
@@ -96,3 +105,25 @@ test("without the application's policy, a committer neither resends nor serves",
   expect([role.policy.lastResort, role.admits()]).toEqual(["ask", false])
   expect(await after(100)).toMatchObject({ isOpen: false, hasEnded: false })
 })
+
+const grace = (windowSeconds: number): ReplayPolicy => ({
+  type: "grace",
+  windowSeconds,
+  answers: "new",
+})
+
+test.for([
+  ["ask", { type: "strict" }, false],
+  ["ask", grace(5), false],
+  ["ask", grace(60), true],
+  ["resend", { type: "strict" }, true],
+] as const)(
+  "with %s and %j, a committer makes another primary process resend after 10 s: %s",
+  async ([lastResort, replayPolicy, isUsed]) => {
+    const { after, facts } = await committer({ ...DEFAULT_REFRESH_POLICY, lastResort })
+    Object.assign(facts, { isIpcClient: true, replayPolicy })
+    Object.assign(await after(10_000), { isUsed: false })
+
+    expect(await after(1_000)).toMatchObject({ isUsed })
+  },
+)
