@@ -12,7 +12,6 @@ import { importedFile } from "../scripts/subpath-imports.ts"
 type Graph = ReadonlyMap<string, readonly string[]>
 
 const ROOT = join(import.meta.dirname, "..")
-const CYCLE_FILES_MAX = 5
 /** The entries that applications can't import. The index file of `refresh-once` is public. */
 const ENTRY =
   /^(?:src\/admin\/|packages\/(?:\w+\/src\/(?:index\.ts|entries\/)|[^/]+\/src\/cli\.ts))/
@@ -90,9 +89,9 @@ test("a cycle is found through imports of every kind", () => {
   expect(cyclesOf(graph)).toEqual([["a.ts", "c.ts", "d.ts", "in/b.ts"]])
 })
 
-test("no import cycle has more than five files", () => {
+test("the library has no import cycle", () => {
   expect(LIBRARY.size).toBeGreaterThan(100)
-  expect(cyclesOf(LIBRARY).filter((cycle) => cycle.length > CYCLE_FILES_MAX)).toEqual([])
+  expect(cyclesOf(LIBRARY)).toEqual([])
 })
 
 describe("the boundaries", () => {

@@ -3,7 +3,7 @@
  * worker is in `src/member/refresh-worker`.
  */
 
-import type { Epoch, Generation, Lineage, LockNumber, TokenPair } from "./types.ts"
+import type { Epoch, Generation, Lineage, LockNumber, TokenPair } from "./cluster-state.ts"
 
 /**
  * Names one request by its refresh token, its refresh lock and its attempt number under that lock.

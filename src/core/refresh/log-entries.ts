@@ -17,7 +17,7 @@ import type {
   MemberInfo,
   TokenPair,
   LockNumber,
-} from "./types.ts"
+} from "./cluster-state.ts"
 
 /** The holder of the refresh lock reports that it got no new pair, and why. */
 export type Report = FailureDetails & ReportKind

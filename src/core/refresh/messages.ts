@@ -1,7 +1,7 @@
 /** What members send each other besides the messages of Raft. */
 
 import type { ResultEntry } from "./log-entries.ts"
-import type { Epoch, Generation } from "./types.ts"
+import type { Epoch, Generation } from "./cluster-state.ts"
 
 export type PeerMessage =
   /**
