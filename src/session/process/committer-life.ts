@@ -53,8 +53,8 @@ const CAUTIOUS_POLICY: RefreshPolicy = { lastResort: "ask", fallback: "proof", i
 /** The causes of a member that can commit nothing. */
 const STOPPED: readonly (string | null)[] = ["store_failed", "store_full", "outdated", "removed"]
 /**
- * An IPC client gets the primary role after this time without a quorum, in ms. It was started
- * later, so its SSH agent or proxy may work where those of the committer don't any more.
+ * An IPC client gets the primary role if the committer can't refresh for this long, in ms. It was
+ * started later, so its SSH agent or proxy may work where those of the committer don't any more.
  */
 const YIELD_AFTER_MS = 5_000
 /** How long that process has to take the role, in ms. */
@@ -94,7 +94,8 @@ export async function runCommitter(options: CommitterOptions): Promise<void> {
     for (let usefulAtMs = clock.nowMs(); goesOn();) {
       const [status, nowMs] = [coordinator.status(), clock.nowMs()]
       if (STOPPED.includes(status.cause)) endsAtMs = nowMs
-      if (status.quorum || !hasCaller()) usefulAtMs = nowMs
+      const canRefresh = status.quorum && nowMs <= role.limits.sendsUntilMs()
+      if (canRefresh || !hasCaller()) usefulAtMs = nowMs
       if (hasRefusedCaller || nowMs - usefulAtMs >= YIELD_AFTER_MS) return
       const needsConsent =
         policy?.lastResort === "ask" &&

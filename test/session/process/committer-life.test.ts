@@ -88,6 +88,14 @@ test("a committer serves an application while it has a quorum, and otherwise yie
   expect(await after(2_000)).toMatchObject({ isOpen: true })
 })
 
+test("in its last minute, a committer yields to an application", async () => {
+  const { after, facts } = await committer()
+  facts.clients = 1
+  expect(await after(540_000)).toMatchObject({ isOpen: true })
+
+  expect(await after(6_000)).toMatchObject({ isOpen: false, hasEnded: false })
+})
+
 test("a committer answers the command that has ended its work", async () => {
   const { after, facts } = await committer()
   Object.assign(facts, { clients: 1, isAnswering: true, owes: false })
