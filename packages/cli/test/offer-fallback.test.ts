@@ -15,29 +15,41 @@ vi.mock("../src/terminal/confirm.ts", () => ({
   confirmed: vi.fn<() => void>(),
 }))
 
-test("nothing else is offered after a setup that has saved the URL but isn't complete", async () => {
-  const member = { capability: "full", connected: true, lastSeen: 1, role: "voter" }
-  const status = {
-    stage: "ready",
-    cause: null,
-    quorum: true,
-    leader: "desk",
-    suspects: [],
-    fallbackAdvice: "standby-login",
-    members: [
-      { ...member, id: "desk", name: "desk", self: false },
-      { ...member, id: "laptop", name: "laptop", role: "learner", self: true },
-    ],
-  } as unknown as ClusterStatus
-  const output = { fail: vi.fn<() => void>(), note: vi.fn<() => void>() }
-  const context = { output, signal: new AbortController().signal } as unknown as Context
-  const unfinished = new QuorateError("NO_QUORUM", "retryable", "the URL is saved")
-  vi.mocked(answered).mockResolvedValueOnce("git@localhost:private.git")
-  vi.mocked(setUpWitness).mockRejectedValue(unfinished)
+test.each([
+  ["no other advice", {}],
+  ["a missing scope", { missingScope: "write" }],
+  [
+    "a planned resend",
+    { inDoubtSince: 1, nextAttemptAt: 2, ifClosed: { successors: [] }, suspects: ["laptop"] },
+  ],
+])(
+  "with %s, a storage witness is offered, and nothing else once its URL is saved",
+  async (_, more) => {
+    vi.clearAllMocks()
+    const member = { capability: "full", connected: true, lastSeen: 1, role: "voter" }
+    const status = {
+      stage: "ready",
+      cause: null,
+      quorum: true,
+      leader: "desk",
+      suspects: [],
+      fallbackAdvice: "standby-login",
+      members: [
+        { ...member, id: "desk", name: "desk", self: false },
+        { ...member, id: "laptop", name: "laptop", role: "learner", self: true },
+      ],
+      ...more,
+    } as unknown as ClusterStatus
+    const output = { fail: vi.fn<() => void>(), note: vi.fn<() => void>() }
+    const context = { output, signal: new AbortController().signal } as unknown as Context
+    const unfinished = new QuorateError("NO_QUORUM", "retryable", "the URL is saved")
+    vi.mocked(answered).mockResolvedValueOnce("git@localhost:private.git")
+    vi.mocked(setUpWitness).mockRejectedValue(unfinished)
 
-  expect(await askForFallback(context, status, async () => [])).toBe(true)
+    expect(await askForFallback(context, status, async () => [])).toBe(true)
 
-  expect(output.fail).toHaveBeenCalledWith(unfinished)
-  expect(answered).toHaveBeenCalledOnce()
-  expect(confirmed).not.toHaveBeenCalled()
-})
+    expect(output.fail).toHaveBeenCalledWith(unfinished)
+    expect(answered).toHaveBeenCalledOnce()
+    expect(confirmed).not.toHaveBeenCalled()
+  },
+)

@@ -81,8 +81,10 @@ async function askForSetup(
   setUpThere?: SetUpThere,
 ): Promise<boolean> {
   const advice = advise(status)
+  // The advice begins with precautions that have nothing to do with working alone.
+  const relevant = new Set(whenAlone(status).precautions.map(({ type }) => type))
   const first = advice.precautions.find(
-    ({ type }) => type !== "remove-replaced" && type !== "grant-scope",
+    ({ type }) => relevant.has(type) && type !== "remove-replaced",
   )
   const lacksUrl =
     first?.type === "stay-near"
