@@ -9,7 +9,6 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import { isRevoked } from "../../core/oauth/answers/revocation.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { DeletedLogin } from "../../core/ports/commands.ts"
@@ -23,6 +22,7 @@ import type { LocalLogout } from "./local-logout.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import type { ReplicatedLog } from "../raft/replicated-log.ts"
 import type { LogViews } from "../raft/views.ts"
+import { isOutage, sendRevocation } from "../refresh/send-revocation.ts"
 import {
   fromReleasedSecret,
   type RefreshSecret,
@@ -60,16 +60,15 @@ function secretOf(stateMachine: StateMachine, pair: TokenPair | null): RefreshSe
 /** Returns null if the server can't revoke logins. */
 async function revoked(
   { endpoint, send }: { readonly endpoint: CurrentEndpoint; readonly send: SendExchange },
-  { refreshParameters, refreshToken }: RefreshSecret,
+  secret: RefreshSecret,
 ): Promise<boolean | null> {
   try {
-    const request = await endpoint()?.revoke?.(refreshToken, refreshParameters)
-    if (request == null) return null
-    const ask = () => send(request, { claim: () => true, timeoutMs: TIMEOUT_MS })
-    const exchange = await ask()
-    const mayHelp = exchange.response === null || exchange.response.status >= 500
-    // A second revocation does no harm.
-    return isRevoked(exchange) || (mayHelp && isRevoked(await ask()))
+    return await sendRevocation(endpoint(), secret, async (request) => {
+      const ask = () => send(request, { claim: () => true, timeoutMs: TIMEOUT_MS })
+      const exchange = await ask()
+      // A second revocation does no harm.
+      return isOutage(exchange) ? ask() : exchange
+    })
   } catch {
     // The server's metadata can't be read.
     return false

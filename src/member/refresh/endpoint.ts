@@ -9,7 +9,7 @@ import type { ClientIdentity, ProviderSettings, RefreshParameters } from "../../
 import { withFormat } from "../../core/oauth/request-format.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { StateMachine } from "../state/state-machine.ts"
-import type { BuildEndpoint, CurrentEndpoint } from "../types.ts"
+import type { BuildEndpoint, ClusterEndpoint, CurrentEndpoint } from "../types.ts"
 
 /**
  * The endpoint is built again when the login's client or its settings change.
@@ -21,7 +21,7 @@ export function endpointOfCluster(
   stateMachine: StateMachine,
   build: BuildEndpoint,
 ): CurrentEndpoint {
-  let built: { readonly of: readonly unknown[]; readonly endpoint: TokenEndpoint } | null = null
+  let built: { readonly of: readonly unknown[]; readonly endpoint: ClusterEndpoint } | null = null
   return () => {
     const { loginProvider, state } = stateMachine
     const [{ provider }, client] = [state, loginProvider.client(state)]
@@ -44,7 +44,7 @@ function routingEndpoint(
   build: BuildEndpoint,
   current: ClientIdentity,
   agreed: ProviderSettings,
-): TokenEndpoint {
+): ClusterEndpoint {
   const endpointOf = (client: ClientIdentity): TokenEndpoint | null => {
     const provider = loginProvider.forRequests(client, agreed)
     return provider && build(provider.settings, provider.clientSecret, provider.endpoints)
@@ -72,6 +72,12 @@ function routingEndpoint(
     async revoke(refreshToken, given) {
       const [endpoint, refreshParameters] = route(given)
       return endpoint.revoke?.(refreshToken, refreshParameters) ?? null
+    },
+    async revokeAsApplication(refreshToken, given) {
+      const own = loginProvider.withOwnCredentials(given?.client ?? agreed, agreed)
+      if (own === null) return null
+      const endpoint = build(own.settings, own.clientSecret, own.endpoints)
+      return endpoint.revoke?.(refreshToken, withFormat(given, own.format)) ?? null
     },
     tryConnection: async (signal) => ofCurrent?.tryConnection?.(signal) ?? null,
     interpret: (exchange) => judge.interpret(exchange),

@@ -9,7 +9,6 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import { isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { CauseCode, RefreshParameters } from "../../core/oauth/types.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import { auditRows } from "../../core/refresh/state/audit-log.ts"
@@ -25,6 +24,7 @@ import {
 import type { RecordedAnswer, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint, SendExchange } from "../../core/ports/token-endpoint.ts"
 import { isOtherAccount, grantedAtMs, newestFirst, type ResultBuilder } from "./result.ts"
+import { sendRevocation } from "./send-revocation.ts"
 import { attemptKey } from "../../core/refresh/attempts.ts"
 import type { RefreshSecret } from "../state/refresh-secret.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -128,13 +128,13 @@ async function revokeUnused(
     const isNew = minted !== null && minted !== revoked?.refreshToken
     const server = serverOfEpoch(key.epoch, stateMachine)
     const refreshParameters = { parameters: [], ...revoked?.refreshParameters, ...server }
-    const request =
-      isNew && server !== null ? await endpoint.revoke(minted, refreshParameters) : null
-    const answer =
-      request === null
-        ? null
-        : await send(request, { claim: () => true, timeoutMs: REVOCATION_TIMEOUT_MS })
-    if (answer !== null && !isRevoked(answer)) return false
+    if (isNew && server !== null) {
+      const secret = { refreshToken: minted, refreshParameters }
+      const isOver = await sendRevocation(endpoint, secret, (request) =>
+        send(request, { claim: () => true, timeoutMs: REVOCATION_TIMEOUT_MS }),
+      )
+      if (isOver === false) return false
+    }
     worker.forgetAnswer(key)
     return true
   } catch {

@@ -64,4 +64,14 @@ export class LoginProvider {
     const settings = { ...agreed, issuer: agreed.issuer ?? own?.settings.issuer ?? null }
     return { ...own, settings, clientSecret: this.#secrets.clientSecret() }
   }
+
+  /** Like {@link forRequests}, but with the application's credentials. Null if they are the same. */
+  withOwnCredentials(client: ClientIdentity, agreed: ProviderSettings): KnownProvider | null {
+    const [usual, own] = [this.forRequests(client, agreed), this.given.find(client)]
+    if (usual === null || own === undefined) return null
+    const isSame =
+      own.clientSecret === usual.clientSecret &&
+      own.settings.clientAuthentication === usual.settings.clientAuthentication
+    return isSame ? null : { ...own, settings: { ...own.settings, ...identityOf(usual.settings) } }
+  }
 }

@@ -42,11 +42,14 @@ export function providerMismatch(
  * Returns the provider for a login of an application. A setting counts if the application has
  * changed it since the profile was set up. Otherwise the cluster's counts, which `setProvider` may
  * have changed.
+ *
+ * @param hasDroppedSecret true if another version had a client secret, and this one has none.
  */
 export function updatedProvider(
   own: KnownProvider,
   ofProfile: ProfileProvider | null,
   agreed: ProviderSettings | null,
+  hasDroppedSecret = false,
 ): KnownProvider {
   const first = ofProfile && isSameClient(ofProfile.settings, own.settings) ? ofProfile : null
   const endpoints = own.endpoints ?? first?.endpoints
@@ -54,15 +57,37 @@ export function updatedProvider(
   const isStale = own.clientSecret === null || first?.formerSecrets?.includes(own.clientSecret)
   const secret = isStale ? (first?.clientSecret ?? null) : own.clientSecret
   const { clientAuthentication: method, issuer, scope } = own.settings
-  const keepsMethod = method === first?.settings.clientAuthentication && secret !== null
+  const keepsMethod =
+    method === first?.settings.clientAuthentication && secret !== null && !hasDroppedSecret
+  const keepsScope =
+    scope === (first?.settings.scope ?? null) &&
+    (scope === null || agreed.scope !== first?.firstLoginScope)
   const settings = {
     ...agreed,
     issuer: issuer ?? agreed.issuer,
-    scope: scope === (first?.settings.scope ?? null) ? agreed.scope : scope,
+    scope: keepsScope ? agreed.scope : scope,
     clientAuthentication: keepsMethod ? agreed.clientAuthentication : method,
   }
   const clientSecret = settings.clientAuthentication === "none" ? null : secret
   return { ...own, settings, clientSecret, endpoints }
+}
+
+/**
+ * Some servers want the scope in each refresh, and get the log's unless the login names its own.
+ * Adds the scope of an imported login if that is needed.
+ */
+export function withImportedScope(
+  refreshParameters: RefreshParameters | undefined,
+  scope: string | undefined,
+  client: ClientIdentity,
+  agreed: ProviderSettings,
+): RefreshParameters | undefined {
+  const { parameters = [] } = refreshParameters ?? {}
+  const isUsual = scope === agreed.scope && isSameClient(client, agreed)
+  const isRepeated = scope !== undefined && serverOfSettings(client)?.repeatsScope !== undefined
+  if (!isRepeated || isUsual || parameters.some(([name]) => name === "scope"))
+    return refreshParameters
+  return { ...refreshParameters, parameters: [...parameters, ["scope", scope]] }
 }
 
 /**

@@ -16,7 +16,7 @@ import {
 } from "../../core/oauth/provider.ts"
 import { isStandardFormat } from "../../core/oauth/request-format.ts"
 import { unrequestedScope } from "../../core/oauth/scopes.ts"
-import type { ClientIdentity, ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
+import type { ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { ProviderChange } from "../../io/wire/options/session.ts"
@@ -28,6 +28,7 @@ import {
   firstLoginProviderSettings,
   providerMismatch,
   updatedProvider,
+  withImportedScope,
   withProviderParameters,
 } from "./provider.ts"
 
@@ -40,6 +41,8 @@ export interface ProviderDependencies {
   readonly provider: ProfileRecord["provider"]
   /** The provider in the options of a session with a profile. Absent if they name none. */
   readonly application?: KnownProvider | undefined
+  /** True if another version of `application` had a client secret, and this one has none. */
+  readonly hasDroppedSecret?: boolean | undefined
   /** Returns `ProfileRecord.applications`, for a session without a provider of its own. */
   readonly applications?: (() => readonly KnownProvider[]) | undefined
   /**
@@ -158,14 +161,17 @@ export class SessionProvider {
     const agreed = await this.#agree(own, policy)
     const importedScope =
       login.isOwn === true ? undefined : (login.importedScope ?? this.#wantedScope() ?? undefined)
-    const terms = withProviderParameters(login.terms, own, agreed)
+    // A returning login may be older than the application's scope.
+    const scope = login.after === undefined ? importedScope : undefined
+    const scoped = withImportedScope(login.terms, scope, own.settings, agreed)
+    const terms = withProviderParameters(scoped, own, agreed)
     return coordinator.run("login", {
       login: { ...login, ...omitUndefined({ importedScope, terms }) },
     })
   }
 
-  /** Returns the log's client. The first login sets it. */
-  async #agree(own: KnownProvider, policy: ReplayPolicy | undefined): Promise<ClientIdentity> {
+  /** Returns the log's settings. The first login sets them. */
+  async #agree(own: KnownProvider, policy: ReplayPolicy | undefined): Promise<ProviderSettings> {
     const { applications, coordinator } = this.#parts
     const agreed = coordinator.provider()
     if (agreed === null) {
@@ -205,12 +211,21 @@ export class SessionProvider {
     if (provider === null) return
     const settings = changedSettings(change, provider, known)
     const changed = own === undefined ? provider : withChange(own, change, provider)
-    if (!isMoved)
-      await coordinator.run("configure", { settings, clientSecret: provider.clientSecret })
+    const clientSecret = provider.clientSecret ?? (await this.#firstSecret(settings))
+    if (!isMoved) await coordinator.run("configure", { settings, clientSecret })
     else if (isSameClient(client, settings))
       await coordinator.run("introduce", { provider: changed })
     else throw providerMismatch("the login", client, settings)
     if (this.#application !== undefined) this.#application = changed
+  }
+
+  /** Returns this device's client secret if the log has no settings yet, and so none to keep. */
+  async #firstSecret({ clientAuthentication }: ProviderSettings): Promise<string | null> {
+    const { coordinator, provider } = this.#parts
+    if (clientAuthentication === "none") return null
+    if (coordinator.provider() === null) await coordinator.confirmState()
+    if (coordinator.provider() !== null) return null
+    return (this.#own() ?? provider)?.clientSecret ?? null
   }
 
   /** A session without a provider, such as the CLI's, follows the applications of its profile. */
@@ -223,7 +238,8 @@ export class SessionProvider {
   }
 
   #updated(own: KnownProvider): KnownProvider {
-    return updatedProvider(own, this.#parts.provider, this.#parts.coordinator.provider())
+    const { coordinator, hasDroppedSecret, provider } = this.#parts
+    return updatedProvider(own, provider, coordinator.provider(), hasDroppedSecret)
   }
 
   #agreed(): ProviderSettings | null {

@@ -14,12 +14,12 @@ import type { Coordinator } from "../../core/ports/coordinator.ts"
  * Offers the application's secret to the cluster once per session. If both secrets are wrong, two
  * applications would otherwise replace each other's secret forever.
  *
- * @param first the settings that the profile was set up with. A joined one may have none.
+ * @param first the settings before the application's update. A joined profile may have none.
  * @returns a function that tells whether the secret may still resolve a rejection with this cause.
  *   If so, callers keep waiting.
  */
 export function offerSecret(
-  coordinator: Pick<Coordinator, "provider" | "run" | "subscribe" | "token">,
+  coordinator: Pick<Coordinator, "provider" | "run" | "status" | "subscribe" | "token">,
   { clientSecret, settings }: KnownProvider,
   first: ProviderSettings | null = settings,
 ): (cause: string) => boolean {
@@ -33,9 +33,11 @@ export function offerSecret(
     coordinator.token()?.client === undefined &&
     isSameClient(coordinator.provider() ?? settings, settings)
   let isOver = false
+  let isOffered = false
   let stop = (): void => {}
-  const look = (cause: string | null): void => {
-    if (!mayHelp(cause)) return
+  const look = (): void => {
+    if (isOffered || !mayHelp(coordinator.status().cause)) return
+    isOffered = true
     stop()
     const end = (): void => void (isOver = true)
     // This fails without a quorum, or on a device that may not change settings. Then the status
@@ -46,7 +48,8 @@ export function offerSecret(
     coordinator.run("configure", { settings: offered, clientSecret }).then(end, end)
   }
   stop = coordinator.subscribe((event) => {
-    if (event.type === "status") look(event.status.cause)
+    // The member may be applying several entries, of which a later one corrects the settings.
+    if (event.type === "status" && mayHelp(event.status.cause)) queueMicrotask(look)
   })
   return (cause) => !isOver && mayHelp(cause)
 }

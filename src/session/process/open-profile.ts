@@ -46,6 +46,7 @@ import {
 } from "../profile/cached-token.ts"
 import { logEvents } from "../status/log-events.ts"
 import {
+  beforeSecretWasDropped,
   hasRecord,
   notInitialized,
   openKey,
@@ -158,6 +159,7 @@ async function open(
       explainsAtOnce: isShortLived,
       provider: record.provider,
       application,
+      hasDroppedSecret: application && beforeSecretWasDropped(record, application) !== undefined,
       applications: () => recordOf(directory, sealed).applications ?? [],
       refreshesWithoutQuorum: () =>
         refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
@@ -331,10 +333,9 @@ async function applicationOf(
 function recoveryOf(
   shared: Coordinator,
   application: KnownProvider,
-  { joinedWith, provider }: ProfileRecord,
+  record: ProfileRecord,
 ): (cause: string) => boolean {
-  // On a joined device, only the earlier settings show that an update has dropped the secret.
-  const first = provider?.settings ?? (application.clientSecret === null ? joinedWith : null)
+  const first = beforeSecretWasDropped(record, application) ?? record.provider?.settings
   const ways = [
     offerSecret(shared, application, first ?? null),
     attemptWithOwnSettings(shared, application),

@@ -10,7 +10,12 @@ import { type QuorateError, usageError, storeError, loginError } from "../../cor
 import { keyLocationText } from "../../core/base/key-location.ts"
 import type { Endpoints } from "../../core/oauth/servers/known-server.ts"
 import type { ProviderSettings, ClientIdentity } from "../../core/oauth/types.ts"
-import { isSameClient, type KnownProvider } from "../../core/oauth/provider.ts"
+import {
+  CLIENTS_MAX,
+  findProvider,
+  isSameClient,
+  type KnownProvider,
+} from "../../core/oauth/provider.ts"
 import { atRest } from "../../io/crypto/at-rest.ts"
 import { createKey, keyLocation, readKey } from "../../io/machine/keys/profile-key.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
@@ -42,8 +47,8 @@ export interface ProfileRecord {
    * newest last. Releases up to 0.9.0 keep this field, but only read `provider`.
    */
   readonly applications?: readonly KnownProvider[] | undefined
-  /** The settings of the first application, if the profile has joined its cluster. */
-  readonly joinedWith?: ProviderSettings | undefined
+  /** For each client, the settings of the first application that had a client secret. */
+  readonly confidential?: readonly ProviderSettings[] | undefined
 }
 
 /** The provider that a profile was set up with, but with the newest client secret. */
@@ -53,6 +58,11 @@ export interface ProfileProvider extends KnownProvider {
    * these and the original `settings`.
    */
   readonly changed?: ProviderSettings | undefined
+  /**
+   * The scope that another version of the application gave the cluster at its first login. Absent
+   * once `setProvider` has changed it on this device.
+   */
+  readonly firstLoginScope?: string | null | undefined
   /** Client secrets that were replaced, and that an application without the update still has. */
   readonly formerSecrets?: readonly string[] | undefined
 }
@@ -164,9 +174,20 @@ export function saveProviderChange(
   const provider =
     known === null || !isSameClient(known.settings, changed)
       ? { settings: changed, clientSecret }
-      : { ...withSecret(known, clientSecret), changed }
+      : withChanged(withSecret(known, clientSecret), changed, record)
   if (isDeepStrictEqual(provider, known)) return
   storage.writeBlob("profile", sealRecord({ ...record, provider }, sealed))
+}
+
+function withChanged(
+  { firstLoginScope, ...known }: ProfileProvider,
+  changed: ProviderSettings,
+  { applications = [] }: ProfileRecord,
+): ProfileProvider {
+  const isFirst = known.changed === undefined
+  const scope = isFirst ? findProvider(applications, changed)?.settings.scope : firstLoginScope
+  const isOfOtherVersion = scope === changed.scope && scope !== known.settings.scope
+  return { ...known, changed, ...(isOfOtherVersion && { firstLoginScope: scope }) }
 }
 
 function withSecret(known: ProfileProvider, clientSecret: string | null): ProfileProvider {
@@ -192,8 +213,26 @@ export function withApplications(
   record: ProfileRecord,
   applications: readonly KnownProvider[],
 ): ProfileRecord {
-  const joinedWith = record.provider === null && (record.joinedWith ?? applications[0]?.settings)
-  return { ...record, applications, ...(joinedWith && { joinedWith }) }
+  const added = applications
+    .filter((one) => one.clientSecret !== null && !confidentialSettings(record, one.settings))
+    .map(({ settings }) => settings)
+  const confidential = [...(record.confidential ?? []), ...added].slice(-CLIENTS_MAX)
+  return { ...record, applications, ...(added.length > 0 && { confidential }) }
+}
+
+function confidentialSettings(
+  { confidential }: ProfileRecord,
+  client: ClientIdentity,
+): ProviderSettings | undefined {
+  return confidential?.find((one) => isSameClient(one, client))
+}
+
+/** If the application has no client secret, returns the settings of a version that had one. */
+export function beforeSecretWasDropped(
+  record: ProfileRecord,
+  { clientSecret, settings }: KnownProvider,
+): ProviderSettings | undefined {
+  return clientSecret === null ? confidentialSettings(record, settings) : undefined
 }
 
 /** Returns the endpoints that the profile was set up with, if they belong to this client. */

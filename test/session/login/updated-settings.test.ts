@@ -1,14 +1,15 @@
 // An update of the application changes the provider's settings, but not the server or the client.
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
+import { KNOWN_SERVERS } from "../../../src/core/oauth/servers/find.ts"
 import { describeStage, type ProviderOptions, type Session } from "../../../src/index.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { inspectProfile } from "../../../src/session/profile/inspect.ts"
 import { openKey } from "../../../src/session/profile/settings.ts"
 import { codeOf } from "../calls.ts"
 import { open } from "../profiles.ts"
-import { Computer, ensured, namedServer, refreshed } from "./app-updates.ts"
+import { Computer, ensured, type NamedServer, namedServer, refreshed } from "./app-updates.ts"
 import { inBrowser } from "./mocked-login.ts"
 
 async function loggedIn(first: Partial<ProviderOptions> = {}) {
@@ -112,8 +113,7 @@ test.each([
 ])("a client that %s its secret keeps its login", async (_, first, second) => {
   const { as, desk } = await loggedIn(first)
   const v2 = { ...as.provider, ...second }
-  as.rejects = ({ form }) =>
-    form.get("client_secret") !== (v2.clientSecret ?? null) && [401, { error: "invalid_client" }]
+  acceptOnly(as, v2)
 
   expect(await refreshed(await desk.start(v2))).toBe("of-a-at2")
 })
@@ -127,11 +127,87 @@ test("a client loses its secret also if a joined device is updated first", async
   expect(await refreshed(await laptop.start({ ...v1, ...PUBLIC }))).toBe("of-a-at2")
 })
 
+function acceptOnly(as: NamedServer, { clientSecret }: ProviderOptions): void {
+  as.rejects = ({ form }) =>
+    form.get("client_secret") !== (clientSecret ?? null) && [401, { error: "invalid_client" }]
+}
+
+test.each([
+  ["rotates", {}, { clientSecret: "of-a-next" }],
+  ["adds", PUBLIC, {}],
+  ["drops", {}, PUBLIC],
+])("an update that %s the secret can revoke before its first refresh", async (_, first, second) => {
+  const { as, desk } = await loggedIn(first)
+  const v2 = { ...as.provider, ...second }
+  acceptOnly(as, v2)
+  const session = await desk.start(v2)
+  await session.getToken()
+
+  expect(await session.logout({ revoke: true })).toEqual({ revoked: true })
+  expect(as.revoked).toEqual(["of-a-rt1"])
+})
+
+test("a client that becomes public again can log in and refresh", async () => {
+  const { as, desk, v1 } = await loggedIn(PUBLIC)
+  acceptOnly(as, as.provider)
+  await refreshed(await desk.start(as.provider))
+  acceptOnly(as, v1)
+
+  const session = await desk.start(v1)
+  await inBrowser(session)
+
+  expect(await refreshed(session)).toBe("of-a-at4")
+})
+
+test("a device whose application never had the secret removes it only with setProvider", async () => {
+  const { as, session, v1 } = await loggedIn()
+  const v2 = { ...v1, ...PUBLIC }
+  const joined = await new Computer().start(v2, await session.invite())
+  acceptOnly(as, v2)
+  expect(await codeOf(refreshed(joined))).toBe("CLIENT_REFUSED")
+
+  await joined.setProvider({ clientAuthentication: "none" })
+
+  expect(await refreshed(joined)).toBe("of-a-at2")
+})
+
+test("another version's first login doesn't replace the scope, but setProvider does", async () => {
+  const [as, desk] = [await namedServer("a"), new Computer()]
+  const start = (scope: string) => desk.start({ ...as.provider, scope })
+  const requested = async (scope: string) =>
+    (await inBrowser(await start(scope))).searchParams.get("scope")
+  await start("read write")
+
+  expect(await requested("read")).toBe("read")
+  expect(await requested("read write")).toBe("read write")
+  await (await desk.start()).setProvider({ scope: "files" })
+  expect(await requested("read write")).toBe("files")
+})
+
+test("a scope that setProvider names before the first login survives a restart", async () => {
+  const [as, desk] = [await namedServer("a"), new Computer()]
+  const v1 = { ...as.provider, scope: "read" }
+  await (await desk.start(v1)).setProvider({ scope: "files" })
+
+  expect((await inBrowser(await desk.start(v1))).searchParams.get("scope")).toBe("files")
+})
+
+test("a server that wants the scope in refreshes gets that of the import", async () => {
+  const entra = KNOWN_SERVERS.find(({ repeatsScope }) => repeatsScope)!
+  const matchesLoopback = vi.spyOn(entra.host!, "test").mockReturnValue(true)
+  onTestFinished(() => matchesLoopback.mockRestore())
+  const [as, desk] = [await namedServer("a"), new Computer()]
+
+  for (const scope of ["read", "read write"]) {
+    const session = await desk.start({ ...as.provider, scope })
+    await session.login(as.mint())
+    await refreshed(session)
+    expect(as.asked.at(-1)?.form.getAll("scope")).toEqual([scope])
+  }
+})
+
 /** Whether a takeover is safe during a refresh shows the replay policy that the member acts on. */
-async function takeoverDuringRefresh(
-  as: Awaited<ReturnType<typeof namedServer>>,
-  session: Session,
-): Promise<string> {
+async function takeoverDuringRefresh(as: NamedServer, session: Session): Promise<string> {
   as.rejects = () => [502, {}]
   await session.getToken({ mode: "force", failFast: true }).catch(() => {})
   await expect.poll(() => session.status().inDoubtSince).not.toBeNull()
