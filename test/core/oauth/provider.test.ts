@@ -2,9 +2,14 @@ import { expect, test } from "vitest"
 
 import { formatReplayPolicy, parseReplayPolicy } from "../../../src/core/oauth/policy.ts"
 import {
+  CLIENTS_MAX,
   differingIdentity,
+  findProvider,
   isClientIdentity,
+  type KnownProvider,
+  relationTo,
   replayPolicyFor,
+  withProvider,
 } from "../../../src/core/oauth/provider.ts"
 import { formAsJson, isRequestFormat } from "../../../src/core/oauth/request-format.ts"
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
@@ -47,6 +52,7 @@ test.each([
   ["reject", "multi-use", "reject", "strict"],
   ["strict", "grace:30:same", "strict", "grace:30:same"],
   ["grace:10:new", "grace:30:same", "grace:10:new", "grace:30:same"],
+  ["grace:30:same", "grace:10:same", "grace:10:same", "grace:10:same"],
   ["grace:30", null, "grace:30:new", "strict"],
 ])(
   "with %s in the log and %s of its own, a device follows %s, and %s for a moved login",
@@ -72,4 +78,27 @@ test("a repeated parameter becomes a list in JSON", () => {
   const form = [...new URLSearchParams("resource=a&scope=x+y&resource=b")]
 
   expect(JSON.parse(formAsJson(form))).toEqual({ resource: ["a", "b"], scope: "x y" })
+})
+
+function providerOf(clientId: string): KnownProvider {
+  return { settings: settingsWith("strict", clientId), clientSecret: null }
+}
+
+test.each([
+  ["app", undefined, "same"],
+  ["next", undefined, "unknown"],
+  ["next", [CLIENT], "replaced"],
+  ["next", [{ ...CLIENT, tokenEndpoint: "https://b.example/token" }], "unknown"],
+])("to the client %s that replaces %j, a login's client is %s", (clientId, replaces, expected) => {
+  expect(relationTo({ ...providerOf(clientId), replaces }, CLIENT)).toBe(expected)
+})
+
+test("a device remembers the newest settings of its most recent clients", () => {
+  const known = Array.from({ length: CLIENTS_MAX }, (_, at) => providerOf(`v${at}`))
+  const updated = { ...providerOf("v0"), clientSecret: "new" }
+  const after = withProvider(withProvider(known, updated), providerOf("next"))
+
+  expect(after).toHaveLength(CLIENTS_MAX)
+  expect(findProvider(after, updated.settings)).toBe(updated)
+  expect(findProvider(after, providerOf("v1").settings)).toBeUndefined()
 })

@@ -3,6 +3,7 @@ import { expect, test } from "vitest"
 import { loginError } from "../../../src/core/base/errors.ts"
 import { codesOf, REFUSAL_KINDS } from "../../../src/core/oauth/servers/refusals.ts"
 import { OWN_CAUSES } from "../../../src/core/refresh/causes.ts"
+import { advisesNewLogin } from "../../../src/core/status/actions.ts"
 import type { AdviceStatus } from "../../../src/core/status/advice-types.ts"
 import { describeError } from "../../../src/core/status/describe-error.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
@@ -85,4 +86,14 @@ test("an error that asks for a login offers it", () => {
   const error = loginError("LOGIN_REQUIRED", "a login is needed", "call `login()`")
   expect(describeError(error).actions).toEqual([{ type: "login", label: "Log in" }])
   expect(describeError(new Error("other")).actions).toEqual([])
+})
+
+test.each<[string | null, Partial<AdviceStatus>, boolean]>([
+  ["refused_place_http_403", {}, true],
+  ["refused_place_http_403", { stage: "ready" }, false],
+  ["refused_place_http_403", { members: [{ ...SELF, capability: "owner-only" }, DESK] }, false],
+  ["ECONNREFUSED", {}, false],
+  [null, {}, false],
+])("%s with %j advises replacing the login: %s", (cause, more, expected) => {
+  expect(advisesNewLogin(status(cause, more))).toBe(expected)
 })

@@ -5,7 +5,7 @@ import { expect, test } from "vitest"
 import { STORAGE_WITNESS_KEY } from "../../../src/core/refresh/state/member-id.ts"
 import type { AdviceStatus } from "../../../src/core/status/advice-types.ts"
 import { statusOfNewcomer, whenAlone } from "../../../src/core/status/alone.ts"
-import { describeStage } from "../../../src/core/status/describe.ts"
+import { describeStage, voteWarningOf } from "../../../src/core/status/describe.ts"
 
 /**
  * The members in the order of their admission. `>` marks this device, `*` a learner, `?` an absent
@@ -65,4 +65,41 @@ test("the inviter gives the same answer as the reinstalled device", () => {
 
   expect(whenAlone(seenByInviter)).toEqual(answer)
   expect(answer.precautions.map(({ type }) => type)).not.toContain("meet")
+})
+
+/** A cluster in which the storage serves this many other devices, but not this one. */
+function withoutVote(served: number, release?: string): AdviceStatus {
+  const names = Array.from({ length: served }, (_, at) => `pc${at + 1}`)
+  const status = statusOf(`${names.join(" ")} storage >*tablet`)
+  const members = status.members.map((one) =>
+    one.name === "storage" && served > 2 ? { ...one, votes: served - 1 } : { ...one, release },
+  )
+  return { ...status, members }
+}
+
+test.each<[number, Partial<AdviceStatus>, string[] | undefined]>([
+  [2, {}, ["vote"]],
+  [2, { storageWitness: "not_configured" }, ["vote"]],
+  [2, { fallbackAdvice: "standby" }, ["vote", "standby-login"]],
+  [2, { fallbackAdvice: "standby", singleGrant: true }, ["vote"]],
+  [6, {}, ["vote"]],
+  [7, {}, undefined],
+  [7, { fallbackAdvice: "standby" }, ["standby-login"]],
+])("beside %d voting devices, another with %j is offered %j", (served, changes, expected) => {
+  const { advice } = describeStage({ ...withoutVote(served), ...changes })
+
+  expect(advice?.code).toBe("stay-near")
+  expect(advice?.actions?.map(({ type }) => type)).toEqual(expected)
+  expect(advice?.text.includes("At most seven devices")).toBe(served === 7)
+})
+
+test.each([
+  [undefined, true],
+  ["0.9.0", true],
+  ["0.10.0", false],
+  ["1.0.0", false],
+])("the warning about a third vote names devices on release %s: %s", (release, expected) => {
+  const warning = voteWarningOf(withoutVote(2, release))
+
+  expect(warning.endsWith("Not known to be updated: pc1 and pc2.")).toBe(expected)
 })
