@@ -102,3 +102,7 @@ test("a device remembers the newest settings of its most recent clients", () => 
   expect(findProvider(after, updated.settings)).toBe(updated)
   expect(findProvider(after, providerOf("v1").settings)).toBeUndefined()
 })
+
+test.each([[null], ["app"], [{ ...CLIENT, issuer: 1 }]])("%j is no client", (value) => {
+  expect(isClientIdentity(value)).toBe(false)
+})
