@@ -233,7 +233,7 @@ test("an attempt must come at the time that the status has predicted", () => {
   const { calls, pass, statuses } = apart()
   const call = calls.tokenRequested("m1")
   pass(10_000)
-  statuses.predicts(call, { ...ASKING, nextAttemptAtMs: 80_000 }, 0)
+  statuses.predicts(call, { ...ASKING, cause: "http_429", nextAttemptAtMs: 80_000 }, 0)
   pass(60_000)
 
   expect(statuses.predicts(call, ASKING, 0)).toMatch(/^rule 8/)

@@ -74,8 +74,9 @@ function watchWait(day: OrdinaryDay, device: Device, wait: Period): () => void {
   const screen = day.screenOf(device)
   const isNew = screen.status.stage === "ready" && screen.status.cause === null
   statuses.busy(device.name)
+  // The extra millisecond lets the events of the same moment come first.
   const later = (): (() => void) =>
-    home.world.scheduler.schedule(home.nowMs + MOMENT_MS, () => {
+    home.world.scheduler.schedule(home.nowMs + MOMENT_MS + 1, () => {
       calls.update()
       day.report(statuses.waiting(wait, screen.banner, isNew))
       day.report(statuses.predicts(wait, screen.banner, provider.attemptAtMs))

@@ -239,7 +239,9 @@ export class Obstacles {
     const stuck = isApart && nowMs >= Math.min(atMs, expiryMs) + STUCK_MS ? [EXCUSE.STUCK] : []
     if (!this.#isInDoubt(request)) {
       const isAway = !isCommitted && isApart && nowMs < this.#actsAtMs(holder, atMs)
-      const isHeld = isResend && nowMs < atMs + FAILED_REQUEST_MS
+      // After a boot, a device can't tell how long ago the resend was.
+      const fromMs = Math.max(atMs, this.#running.get(device) ?? atMs)
+      const isHeld = isResend && nowMs < fromMs + FAILED_REQUEST_MS
       return [
         ...(isAway ? [EXCUSE.HOLDER_AWAY, ...stuck] : []),
         ...(isHeld ? [EXCUSE.AFTER_RESEND] : []),

@@ -78,6 +78,7 @@ export class OrdinaryDay {
     const traffic: WorldWatch = {
       ...IGNORE_ALL,
       message: () => day?.around.noteTraffic(),
+      leaves: () => (provider.attemptAtMs = world.scheduler.nowMs),
       judged: ({ member, refreshToken }, status) =>
         day?.note?.(`${nameOf(member)} sends ${refreshToken}: ${status}`),
     }

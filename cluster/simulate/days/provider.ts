@@ -11,7 +11,7 @@ import type { World } from "../world/world.ts"
 import type { ServerFailure } from "./server-failures.ts"
 
 export class Provider {
-  /** When a device last tried to refresh. */
+  /** When a device last sent a refresh, or failed to read the metadata for one. */
   attemptAtMs: number = -Infinity
   /** Called before and after each change. */
   update: () => void = () => {}
@@ -74,7 +74,7 @@ export class Provider {
     return {
       ...endpoint,
       prepare: async (...given) => {
-        this.attemptAtMs = this.#world().scheduler.nowMs
+        if (this.#failure?.metadata !== undefined) this.attemptAtMs = this.#world().scheduler.nowMs
         this.#world().stir()
         this.discover()
         return endpoint.prepare(...given)

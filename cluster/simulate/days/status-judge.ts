@@ -18,6 +18,7 @@ const SILENT_MS = 4_000
 const PATIENT_MS = 10_000
 /** The causes against which the user can do nothing. */
 const ONLY_TIME_HELPS = /^(http_(409|429|503|521)|slow_down|earlier_request|refused_early_.*)$/
+const UNDER_WAY = /^(token_pending|slow_answer)$/
 /** A text with a gap. */
 const UNFINISHED = /[{}]|\b(undefined|null|NaN)\b| [ ,.]/
 
@@ -86,6 +87,9 @@ export class StatusJudge {
     if (isNew && isEarly && excuses.every(({ isTransient }) => isTransient))
       return wrong(device, banner, `only ${when}`)
     if (waitedMs < PROMPT_MS || excusedAtMs < nowMs) return null
+    // Once nothing blocks the refresh any more, it is true that the token is on its way.
+    const isBlocked = this.#calls.excuses(device).some(({ getToken }) => "TIMEOUT" in getToken)
+    if (!isBlocked && !banner.isSilent && UNDER_WAY.test(banner.cause ?? "")) return null
     const isTrue = excuses.some(({ causes }) => causes.test(banner.cause ?? ""))
     if (banner.isSilent || !banner.explains || !isTrue) return wrong(device, banner, when)
     const needsAction = !ONLY_TIME_HELPS.test(banner.cause ?? "")
@@ -93,7 +97,7 @@ export class StatusJudge {
   }
 
   /** Rule 8. Called each second while a caller waits, with the time of the last attempt. */
-  predicts(call: Period, { nextAttemptAtMs }: Banner, attemptAtMs: number): string | null {
+  predicts(call: Period, { cause, nextAttemptAtMs }: Banner, attemptAtMs: number): string | null {
     const { device, excuses, startMs } = call
     const nowMs = this.#facts.nowMs()
     const made = this.#predictions.get(call)
@@ -102,8 +106,9 @@ export class StatusJudge {
     // A device can't know when another one will resend.
     if (this.#calls.obstacles.isResentElsewhere(device)) return null
     if (made === undefined) {
-      // At first, the status may still be that from before the call.
-      if (nextAttemptAtMs !== null && nowMs >= startMs + PATIENT_MS)
+      // At first, the status may still be that from before the call. In an election, its time is
+      // that of the next round.
+      if (nextAttemptAtMs !== null && cause !== "no_quorum" && nowMs >= startMs + PATIENT_MS)
         this.#predictions.set(call, { atMs: nowMs, forMs: nextAttemptAtMs })
       return null
     }
