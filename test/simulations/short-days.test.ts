@@ -4,6 +4,7 @@ import { expect, test } from "vitest"
 
 import { needToken } from "../../cluster/simulate/days/callers.ts"
 import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
+import { seededDay } from "../../cluster/simulate/days/seeded-day.ts"
 import { searchesOf } from "../../cluster/simulate/days/short-days.ts"
 import { reportShortDays } from "../../cluster/simulate/short-days-report.ts"
 
@@ -78,4 +79,11 @@ test.each([
   const { violation } = await liveDay(["revokes previous", ...steps.split(", ")])
 
   expect(violation).toBeNull()
+})
+
+test.each([
+  ["a catch-up that passes through an old rejection fails no call", 277],
+  ["a read of the storage just before a sleep isn't fresh after it", 317],
+])("%s", { tags: "long" }, async (_, seed) => {
+  expect((await liveDay(seededDay(seed))).violation).toBeNull()
 })

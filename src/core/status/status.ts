@@ -282,7 +282,9 @@ function hiddenProblem(view: StageView): StageCause {
   if (awaitsLogin(state)) return "login_awaited"
   if (state.lock?.doubt != null) return doubtCause(view, state.lock.doubt)
   if (state.refused !== null) return "spent_elsewhere"
-  if (state.misconfigured !== null) return state.misconfigured.cause
+  // A member that catches up may pass through a rejection that is over. That must fail no call.
+  if (state.misconfigured !== null)
+    return quorum && !view.caughtUp ? "starting" : state.misconfigured.cause
   if (view.gotImpossibleState === true) return "false_state"
   if (!quorum)
     return view.hasOutdated === true ? "outdated_member" : (view.causeWithoutQuorum ?? "no_quorum")
