@@ -83,7 +83,7 @@ export function gitStorage(
     swap: (from, bytes) =>
       withGit(async (git) => {
         const commit = async (time: number): Promise<string> =>
-          textOf(await git.local(["fast-import", "--quiet", "--force"], commitOf(bytes, time)))
+          textOf(await git.local(["fast-import", "--quiet"], commitOf(bytes, time)))
         const usual = await commit(0)
         // git would skip the push of the same commit, and so hide that the ref takes no writes.
         const revision = usual === from ? await commit(1) : usual
@@ -100,6 +100,8 @@ export function gitStorage(
 /** The input of `git fast-import`. The commit names neither the user nor the real time. */
 function commitOf(bytes: Uint8Array, time: number): Buffer {
   const head = [
+    // The commit has no parent, and replaces any earlier one.
+    "feature force",
     `commit ${LOCAL_REF}`,
     "mark :1",
     `committer quorate <quorate@invalid> ${time} +0000`,
