@@ -5,11 +5,13 @@ const [library, options] = process.argv.slice(2)
 const opening = import(library).then(({ openSession }) => openSession(JSON.parse(options)))
 
 process.on("disconnect", () => process.exit())
-process.on("message", async ({ args, method }) => {
+process.on("message", (call) => void answer(call))
+
+async function answer({ args, method }) {
   try {
     const session = await opening
     process.send({ value: await session[method](...args) })
   } catch ({ kind, message }) {
     process.send({ error: { kind, message } })
   }
-})
+}

@@ -55,7 +55,7 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     if (!this.isHeard && !this.#isClosed) {
       this.#announced = this.#read()
       this.#hasAnnounced = false
-      this.#unwatch = coordinator.watchStatus?.(() => this.#lookIn(LOOK_AFTER_MS))
+      this.#unwatch = coordinator.watchStatus(() => this.#lookIn(LOOK_AFTER_MS))
     }
     const unsubscribe = super.subscribe(listener)
     if (this.#announced !== null) this.#lookLater(this.#announced)
