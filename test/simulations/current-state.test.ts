@@ -164,6 +164,7 @@ describe("a login", () => {
 })
 
 describe("a revocation", () => {
+  /** Call this first, because a member copies the endpoint when it starts. */
   function revokedTokens(): readonly unknown[] {
     const spy = vi.spyOn(endpoint, "revoke")
     onTestFinished(() => spy.mockRestore())
@@ -178,8 +179,8 @@ describe("a revocation", () => {
   }
 
   test.for([1_000, 3_000])("names the newest token, with storage calls of %i ms", async (ms) => {
-    const apart = await idleDesk()
     const revoked = revokedTokens()
+    const apart = await idleDesk()
     const newest = await laptopRefreshes(apart)
     apart.storage.callMs = ms
 
@@ -188,8 +189,8 @@ describe("a revocation", () => {
   })
 
   test("names a token that only the device's journal has, before it returns", async () => {
-    const apart = await idleDesk()
     const revoked = revokedTokens()
+    const apart = await idleDesk()
     await laptopLeavesWithLock(apart)
     const newest = apart.home.world.server.currentOf(1)
     await apart.on(apart.laptop)
@@ -199,9 +200,9 @@ describe("a revocation", () => {
   })
 
   test("without the storage is sent at once, and the newest token follows later", async () => {
+    const revoked = revokedTokens()
     const apart = await idleDesk()
     const { desk, home, storage } = apart
-    const revoked = revokedTokens()
     const newest = await laptopRefreshes(apart)
     failStorage(apart)
 
@@ -288,7 +289,8 @@ describe("a takeover", () => {
     for (const preview of [true, false]) {
       const run = (): Promise<void> =>
         expect(apart.run(desk, "take-over", { preview })).resolves.toEqual(risk)
-      expect(await timeOf(apart, run)).toBe(0)
+      // A user's command tries a failed storage once more.
+      expect(await timeOf(apart, run)).toBeLessThanOrEqual(how === "fails" ? storage.callMs : 0)
     }
     await home.runFor(5_000)
     expect(home.world.server.counts.refreshes).toBe(1)
