@@ -16,9 +16,17 @@ const sourceOf = (name: string): string =>
 
 test("the judge imports nothing", () => {
   expect(sourceOf("judge.ts")).not.toMatch(/\b(import|require)\b|\bfrom "/)
-  expect(sourceOf("call-judge.ts").match(/\b(import|require)\b.*/g)).toEqual([
-    'import type { Judge } from "./judge.ts"',
-  ])
+})
+
+const DAY_JUDGES = ["call-judge", "status-judge", "obstacles", "excuses", "server-failures"]
+
+test.each(DAY_JUDGES)("%s.ts imports no code but that of the other judges", (name) => {
+  const source = sourceOf(`../days/${name}.ts`)
+  const code = source.replaceAll(/^import type .*/gm, "")
+  const imported = [...code.matchAll(/(?:from |import ?\(?)"(.+)"/g)].map(([, path]) => path)
+
+  expect(source).not.toContain("/src/")
+  expect(DAY_JUDGES.map((one) => `./${one}.ts`)).toEqual(expect.arrayContaining(imported))
 })
 
 test("what informs the judge imports nothing from src, and reads no log line, message or disk", () => {
@@ -29,7 +37,7 @@ test("what informs the judge imports nothing from src, and reads no log line, me
     "../world/server.ts",
     "../world/watch.ts",
     "../world/world.ts",
-    "./call-judge.ts",
+    "../days/call-judge.ts",
     "./judge.ts",
   ])
   expect(source).not.toMatch(/\b(logged|message|bytes|wrote|recorded)[:(]|\.disk\b/)
