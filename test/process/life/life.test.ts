@@ -4,7 +4,8 @@
 // Each server fails the test if it gets a refresh token twice, or a token or secret of the other.
 
 import { execFileSync } from "node:child_process"
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
+import { rm } from "node:fs/promises"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
@@ -97,7 +98,7 @@ async function reinstall({ desk, laptop, v3 }: Household): Promise<void> {
     code: "remove-replaced",
     members: [members.find(({ name }) => name === "laptop")?.id],
   }
-  rmSync(laptop.profile, { recursive: true, maxRetries: 5 })
+  await rm(laptop.profile, { recursive: true, maxRetries: 5 })
   await laptop.start(v3, await desk.click<string>("invite"))
   expect(await desk.click("completed")).toMatchObject({ worksAlone: false, advice })
   expect(await laptop.click("advice")).toMatchObject(advice)

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto"
 import { expect, onTestFinished, test } from "vitest"
 
 import { QuorateError } from "../../../src/core/base/errors.ts"
-import { LEVEL_MAX } from "../../../src/core/refresh/state/levels.ts"
+import { WEIGHTED_VOTES_LEVEL } from "../../../src/core/refresh/votes.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { publicKeyOf } from "../../../src/io/crypto/member-key.ts"
 import { parseTicket, ticketKey } from "../../../src/io/crypto/ticket.ts"
@@ -245,7 +245,7 @@ test("a device whose quorate is too old for the cluster is told to update, and i
   // quorate 0.1.0 does not send its level, and does not know the reason `outdated`.
   expect(await replyTo010(open.ticket, laptop)).toEqual({ type: "refused", reason: "failed" })
 
-  expect(levels).toEqual([LEVEL_MAX, 1])
+  expect(levels).toEqual([WEIGHTED_VOTES_LEVEL, 1])
 })
 
 /** Presents the ticket as quorate 0.1.0 does. */
