@@ -1,4 +1,4 @@
-/** The authorization server of a day: how it fails, at each of its endpoints, and when grants end. */
+/** The authorization server of a day: how it fails at each endpoint, and when grants end. */
 
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import type { Exchange } from "../../../src/core/oauth/types.ts"

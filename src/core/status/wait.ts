@@ -47,7 +47,7 @@ const TRANSIENT: ReadonlySet<Reason | null> = new Set<Reason>([
 
 const TRANSIENT_STORAGE: ReadonlySet<string | null> = new Set([null, "unreachable", "unavailable"])
 
-/** False once a call has failed for good, or only the user's consent would bring a token. */
+/** False once a call has failed permanently, or only the user's consent would bring a token. */
 export function mayPassByItself(status: StageStatus): boolean {
   const { stage, standby, takeoverAdvised } = status
   if (stage === "relogin" || standby === "needed" || takeoverAdvised === true) return false

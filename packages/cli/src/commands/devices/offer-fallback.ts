@@ -42,7 +42,7 @@ export async function offerFallback(
   for (const line of precautionLines(status)) context.output.note(line)
 }
 
-/** @returns false if there was no question. */
+/** @returns false if nobody was asked. */
 export async function askForFallback(
   context: Context,
   status: ClusterStatus,
@@ -56,7 +56,7 @@ export async function askForFallback(
   return true
 }
 
-/** An earlier installation of this device keeps its vote. @returns false if there was no question. */
+/** An earlier installation of this device keeps its vote. @returns false if nobody was asked. */
 async function askToRemoveReplaced(context: Context, status: ClusterStatus): Promise<boolean> {
   const replaced = whenAlone(status).precautions.find((one) => one.type === "remove-replaced")
   if (replaced === undefined || !canAsk(context.output) || !status.quorum) return false
