@@ -364,9 +364,9 @@ export class Peers {
    * Null if it can know more members, or none.
    */
   #onlyMemberKnownTo(id: MemberId, state: ClusterState): MemberId | null {
+    if (id === this.#self || this.isConnected(id) || isStorageWitness(id)) return null
     const members = state.members.filter((one) => !isStorageWitness(one.id))
-    if (isStorageWitness(id)) return null
-    if (id === this.#self || this.isConnected(id) || members.length < 3) return null
+    if (members.length < 3) return null
     // A member that never met this one may have been away when this one joined.
     const hasMet = this.#programs[id] !== undefined
     const joinedAtMs = this.joinedAtMs(this.#self, state)

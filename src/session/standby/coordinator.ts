@@ -65,6 +65,8 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
   #forwarded = new WeakSet<Demand>()
   #announcedToken: CurrentToken | null = null
   #announcedStatus = ""
+  /** Whether the shared login's stage may be `relogin`. It saves each refresh a few statuses. */
+  #needsLogin = true
   #fallbackRefreshes = 0
   #stopWatching: (() => void) | null = null
   /** The update that is running, and those that wait for it. */
@@ -227,7 +229,10 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
   #sharedChanged(event: CoordinatorEvent): void {
     // The callers may be in short-lived processes, whose use shows here only as new tokens.
     if (event.type === "token") this.#keepStandbyAlive()
-    if (event.type === "status") this.#observer.noteQuorum(event.status)
+    if (event.type === "status") {
+      this.#observer.noteQuorum(event.status)
+      this.#needsLogin = event.status.stage === "relogin"
+    }
     if (event.type === "attempt") return this.#sharedAttempted(event)
     if (event.type === "member") this.emit(event)
     this.#update({ event })
@@ -336,16 +341,21 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
 
   /** The user may create the standby login in another process, such as the CLI. */
   #watchWhileWaiting(): void {
-    const status = this.#options.shared.status()
-    // Without a login, calls make no demand.
-    const isWaiting = this.#demands.isOverdue || status.stage === "relogin" || this.#isLoggedOut()
-    const { isFullPeer, state } = clusterFacts(status)
-    if (isWaiting && isFullPeer && state !== "available" && !this.#isClosed) {
+    if (!this.#isClosed && this.#waitsWithoutCluster()) {
       this.#stopWatching ??= this.#options.store.watch(() => this.#update())
       return
     }
     this.#stopWatching?.()
     this.#stopWatching = null
+  }
+
+  #waitsWithoutCluster(): boolean {
+    const { shared } = this.#options
+    this.#needsLogin &&= shared.status().stage === "relogin"
+    // Without a login, calls make no demand.
+    if (!this.#demands.isOverdue && !this.#needsLogin && !this.#isLoggedOut()) return false
+    const { isFullPeer, state } = clusterFacts(shared.status())
+    return isFullPeer && state !== "available"
   }
 
   #isLoggedOut(): boolean {
