@@ -13,6 +13,7 @@ import { sharedPrograms } from "../../src/io/machine/keys/shared-programs.ts"
 import { directory } from "../session/profiles.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 import { releasedMembers } from "./released-member.ts"
+import { isBefore } from "./releases.ts"
 
 const released = await releasedMembers()
 
@@ -64,7 +65,7 @@ async function clusterOf(programs: readonly MemberRelease[]) {
   return { cluster, refresh }
 }
 
-test.each(released.filter(({ version }) => version < "0.5"))(
+test.each(released.filter(({ version }) => isBefore(version, "0.5.0")))(
   "a device of $version leaves out the list of programs when it refreshes, and an updated device puts the list back",
   async (old) => {
     const [first, second] = [directory(), directory()]

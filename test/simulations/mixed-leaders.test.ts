@@ -6,10 +6,11 @@ import { expect, test } from "vitest"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 import { releasedMembers } from "../released/released-member.ts"
+import { isBefore } from "../released/releases.ts"
 
 const MINUTE_MS = 60_000
 
-const released = (await releasedMembers()).filter(({ version }) => version >= "0.3.0")
+const released = (await releasedMembers()).filter(({ version }) => !isBefore(version, "0.3.0"))
 
 /** Members that join within a few minutes. The last one runs the released program. */
 async function joined(
@@ -60,7 +61,7 @@ test.each(
       machines: ["laptop", "laptop", "desk"],
       starts: [0, 10, 20],
       // While a member runs an older release, only the names tell machines apart.
-      votes: program.version < "0.5.0" ? 1 : 3,
+      votes: isBefore(program.version, "0.5.0") ? 1 : 3,
     },
   ]),
 )(
