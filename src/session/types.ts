@@ -179,7 +179,7 @@ export interface Session {
    * `getToken` throws `LOGIN_REQUIRED`. It also prompts if there is no valid token and the server's
    * rejection suggests a new login. The old one stays until that has succeeded. With `standby`, it
    * then also prompts for a standby login, but only where the status advises one: never on a single
-   * device, beside a witness, or at a server that allows one grant.
+   * device, on one that can rely on a witness, or at a server that allows one grant.
    *
    * @throws the errors of {@link login}; QuorateError `NO_VALID_TOKEN` or `TIMEOUT` if this device
    *   has never received the login and can't reach its cluster; `LOGIN_REQUIRED` through a gateway;
@@ -367,7 +367,8 @@ export interface Session {
    * Closes the session and releases the profile. The response to a refresh in progress isn't lost,
    * because the refresh worker receives and journals it. If this is the main process of a
    * container, the worker would be killed with it, so `close` waits for the response itself, for up
-   * to 120 s.
+   * to 120 s. In Electron, and in a package without a refresh worker or a committer, it waits up to
+   * 10 s for the refresh to finish.
    */
   close(): Promise<void>
 }

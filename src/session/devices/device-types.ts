@@ -149,9 +149,9 @@ export interface OpenInvitation {
   readonly ended: Promise<InvitationEnd>
   /**
    * Waits for `ended`, and then up to 10 s until the new device has opened its session and received
-   * the login. With a storage witness, it then waits up to 30 s until all three vote, and with
-   * three devices up to 20 s. Await this before `close()`, because the new device may need this
-   * member for both.
+   * the login. It then waits for the votes: up to 30 s until two devices and their storage witness
+   * vote, or up to 20 s until three devices without a storage witness do. Await this before
+   * `close()`, because the new device may need this member for the login and for its vote.
    *
    * The result's `worksAlone` and `advice` say whether the setup has reached its goal. They assume
    * that the new device can use the storage; only its own status shows if it can't. `texts` are as

@@ -64,10 +64,11 @@ export interface ClusterOptions {
    */
   readonly mdns?: boolean | undefined
   /**
-   * A private git repository, or `s3://BUCKET/KEY`, that serves as the third voter. Two devices
-   * that both name it share one login without ever being on together. The profile's primary process
-   * checks the storage and saves the URL, and `status().storageWitness` reports any problem. Never
-   * restore the storage from a backup: that can cause a replay.
+   * A private git repository, or `s3://BUCKET/KEY`, that serves as the third voter. Once two
+   * devices are paired and both name it, each refreshes while the other is off. A further device
+   * needs `setWitnessStorage(url, { vote: true })` for that. The profile's primary process checks
+   * the storage and saves the URL, and `status().storageWitness` reports any problem. Never restore
+   * the storage from a backup: that can cause a replay.
    *
    * @defaultValue the URL that the profile has saved, or none
    */
@@ -95,7 +96,8 @@ export interface SessionOptions extends UserPromptOptions {
   readonly profile: string
   /**
    * The authorization server and the client. Required for a new profile without `ticket`.
-   * Afterwards, omit it or pass the same settings.
+   * An existing profile also opens without it, or with changed settings. Another server or client
+   * needs `replaces`.
    */
   readonly provider?: ProviderOptions | undefined
   /**
