@@ -189,6 +189,13 @@ const newcomer = {
   addresses: AT,
 } as const
 
+const updatedProvider = {
+  settings: view.provider,
+  clientSecret: "s",
+  format: { encoding: "json", headers: [["x-client", "notes"]] },
+  replaces: [{ issuer: "https://old.example", tokenEndpoint: null, clientId: "old" }],
+} as const
+
 const CLIENT_FRAMES: readonly IpcClientFrame[] = [
   { type: "hello", protocol: PROTOCOL, version: VERSION, level: LEVEL },
   { type: "demand", epoch: 1, generation: 7, force: true },
@@ -222,6 +229,8 @@ const CLIENT_FRAMES: readonly IpcClientFrame[] = [
       { type: "renounce" },
       { type: "leave" },
       { type: "remove", member: `${KEY}.0`, holderIsGone: false },
+      { type: "witness-storage", url: "git@example.com:me/quorate.git", vote: true },
+      { type: "introduce", provider: updatedProvider },
       { type: "suspend" },
     ] as const
   ).map((call, id): IpcClientFrame => ({ type: "request", id, call })),
