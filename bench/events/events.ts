@@ -100,5 +100,8 @@ async function restartAfter502(setup: Setup): Promise<number> {
     await setup.laptop.call("getToken", { rejected, timeoutMs: 500 }).catch(nullIfRetryable)
     return fault.remaining === 0
   })
-  return restart(setup, rejected)
+  const ms = await restart(setup, rejected)
+  // After a resend, the next refresh of that login waits for the first request to time out.
+  await setup.laptop.call("login", await setup.server.mint())
+  return ms
 }
