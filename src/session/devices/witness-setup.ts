@@ -59,7 +59,7 @@ export async function waitForWitness(
   if (await waitUntil(session, signal, withinMs, isSettled)) return
   const message = "the URL is saved, but the storage witness isn't set up yet"
   throw new QuorateError("NO_QUORUM", "retryable", message, {
-    hint: "keep both devices on and connected, and the setup continues",
+    hint: "keep the devices on and connected, and the setup continues",
   })
 }
 
