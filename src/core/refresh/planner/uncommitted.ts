@@ -14,10 +14,6 @@ import {
 export class UncommittedPairs {
   #links: readonly ResultEntry[] = []
 
-  get isEmpty(): boolean {
-    return this.#links.length === 0
-  }
-
   /** Adds a pair, unless it is already here. */
   keep(result: ResultEntry): void {
     const isThere = this.#links.some(({ pair }) => isSamePair(pair, result.pair))

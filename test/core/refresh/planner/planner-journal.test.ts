@@ -28,6 +28,17 @@ describe("a pair found in the journal", () => {
     expect(effects).toEqual([{ type: "propose", key: "kept 1.2", entry: kept }])
   })
 
+  test("a pair that the log already has leaves nothing to commit", () => {
+    const bench = new Bench("b", LOGGED_IN)
+    bench.step({ type: "found-pairs", results: [kept] })
+    expect(bench.planner.hasUncommittedResult).toBe(true)
+
+    bench.commit(kept)
+    bench.step({ type: "found-pairs", results: [kept] })
+
+    expect(bench.planner.hasUncommittedResult).toBe(false)
+  })
+
   // The caller got that pair from an earlier primary process, which had no leader.
   test("a demand that names the pair from the journal is kept until the log has that pair", () => {
     const bench = new Bench("b", LOGGED_IN)
