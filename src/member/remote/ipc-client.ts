@@ -53,7 +53,7 @@ const ASK_STATUS_AFTER_MS = 250
 const USED_AFTER_MS = 100
 const STATUS_TIMEOUT_MS = 30_000
 /** Longer than the primary process itself waits for a storage witness. */
-const CATCH_UP_MS = 6_000
+const CATCH_UP_MS = 12_000
 const SUSPEND_MS = 5_000
 /**
  * A primary process responds within a millisecond. If there is no response after this time, in ms,

@@ -10,10 +10,14 @@ import type { Replica } from "./replica.ts"
 
 /** How long a caller waits before it is told that a login is needed, in ms. */
 const LOOK_MS = 5_000
+/** How much longer it waits for entries that the read has shown, in ms. They need an election. */
+const MISSED_ENTRIES_MS = 5_000
 
 interface Look {
   /** How far the read is that this look needs. */
   read: "needed" | "running" | "done"
+  /** True if the witness has entries that the device hasn't applied. */
+  isBehind?: boolean
   /** True if a quorum of devices would serve the caller as well. */
   readonly isConfirmation: boolean
   readonly end: (isCurrent: boolean) => void
@@ -74,12 +78,14 @@ export class Looks {
 
   /** Called after each change of the device or the witness. */
   update(replica: Replica | undefined, device: WitnessRunnerView): void {
-    for (const { end, isConfirmation, read } of this.#open) {
+    for (const look of this.#open) {
+      const { end, isConfirmation, read } = look
       if (isConfirmation && device.hasQuorumWithoutWitness) end(false)
       else if (read !== "done" || replica === undefined) continue
       else if (device.hasAppliedLogOf(replica.status)) end(device.isMajorityWith(replica.id))
       // Without a leader among the two, neither can send the other its entries.
       else if (device.isAlone && !replica.bothVoteIn(replica.status.config)) end(false)
+      else look.isBehind = device.raft.applied < replica.loadedIndex
     }
   }
 
@@ -96,7 +102,10 @@ export class Looks {
         resolve(isCurrent)
       }
       const look: Look = { ...fields, end }
-      const cancel = this.#clock.timer(untilMs, () => end(false))
+      let cancel = this.#clock.timer(untilMs, () => {
+        if (look.isConfirmation || look.isBehind !== true) return end(false)
+        cancel = this.#clock.timer(untilMs + MISSED_ENTRIES_MS, () => end(false))
+      })
       this.#open.add(look)
     })
   }

@@ -15,8 +15,8 @@ const WANTED_MS = 30_000
  * For this long after a read or write, the witness may confirm that the device is current, in ms.
  */
 const FRESH_MS = 5_000
-/** How often a device reads while it may resend a refresh token, in ms. */
-const IN_DOUBT_READ_MS = 10_000
+/** How often a device reads while it waits under its own refresh lock, in ms. */
+const HOLDER_READ_MS = 10_000
 /** How many reads look for the first object of a witness that another device has admitted. */
 const FIRST_OBJECT_READS = 9
 /**
@@ -70,9 +70,10 @@ export class ReadSchedule {
    */
   dueAtMs(device: WitnessRunnerView, isLoaded: boolean): number {
     const atMs = this.#needsRead(device, isLoaded) ? this.pausedUntilMs(device) : Infinity
-    // A resend needs no write, so nothing else would show that another device has taken over.
-    const isInDoubt = isLoaded && device.mayResendAlone
-    return isInDoubt ? Math.min(atMs, this.#confirmedAtMs + IN_DOUBT_READ_MS) : atMs
+    // A holder that waits for a response or a resend writes nothing. So only a read shows that
+    // another device has taken over, or has a new login.
+    const waits = isLoaded && (device.mayResendAlone || (this.#isWanted && device.holdsLockAlone))
+    return waits ? Math.min(atMs, this.#confirmedAtMs + HOLDER_READ_MS) : atMs
   }
 
   /** A caller waits for a token or a command, or a peer needs a leader. */
@@ -101,6 +102,12 @@ export class ReadSchedule {
   overtaken(): void {
     this.#mustRead = true
     this.#last = null
+    this.objectChanged()
+  }
+
+  /** Another device is at work, so what a caller waits for may follow in a moment. */
+  objectChanged(): void {
+    if (this.#isWanted) this.#attempts = 0
   }
 
   /** A read or a write has shown which version of the object is the newest. */
