@@ -100,7 +100,7 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
       await gracefulLeave.prepareFor("sleep", isBusy)
     },
     resume: () => member.woke(),
-    catchUp: () => networkStart.after(() => storageWitness?.look() ?? hearFromPeers(member)),
+    catchUp: () => networkStart.after(() => catchUp(member, options)),
     confirmState: () =>
       networkStart.after(() => {
         endBackoff(member, options)
@@ -110,15 +110,27 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
   }
 }
 
-/** How long a caller waits for the peers right after a sleep, in ms. */
-const AFTER_SLEEP_MS = 1_000
+/** How long a caller waits for peers that may be about to connect, in ms. */
+const PEERS_MS = 1_000
+
+async function catchUp(member: Member, options: ClusterCoordinatorOptions): Promise<void> {
+  await (options.storageWitness?.look() ?? hearFromPeers(member))
+  await hearFromHolder(member)
+}
 
 /** Peers announce every change, except to a member that sleeps. One of them may have a new login. */
 async function hearFromPeers({ context: { sleep }, replicatedLog }: Member): Promise<void> {
   const { proposals, runner } = replicatedLog.parts
   sleep.check()
   if (runner.decidesAlone || !sleep.mayHaveMissedEntries) return
-  await proposals.until(() => !sleep.mayHaveMissedEntries, AFTER_SLEEP_MS).catch(() => {})
+  await proposals.until(() => !sleep.mayHaveMissedEntries, PEERS_MS).catch(() => {})
+}
+
+/** After a start or a sleep, a lock holder that will resend looks absent until it has connected. */
+async function hearFromHolder({ login, replicatedLog }: Member): Promise<void> {
+  const isStuck = (): boolean => login.loginRunner.stage().cause === "stuck"
+  if (isStuck())
+    await replicatedLog.parts.proposals.until(() => !isStuck(), PEERS_MS).catch(() => {})
 }
 
 /** Leaves the wait for a resend, a `Retry-After` and the rate limit as they are. */

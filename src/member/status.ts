@@ -385,15 +385,17 @@ export class StatusReport {
    * progress, or if it depends on another member or the user.
    */
   #nextMs(view: LoginView): number | null {
-    const { refreshPolicy, run, runner, stateMachine } = this.#options
+    const { refreshPolicy, run, runner, self, stateMachine } = this.#options
     const { planner } = view
     const { needsRefresh, nextWakeAt } = planner
     const wanted = needsRefresh || stateMachine.state.failures > 0
     if (!wanted || run.hasStopped) return null
     // Without a leader, the next attempt is an election.
     const electionMs = runner.status.leader === null ? runner.wakeAt : null
-    if (stateMachine.state.lock?.doubt == null)
-      return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
+    const { lock } = stateMachine.state
+    // The planner then wakes only to look for the response of an earlier run's refresh worker.
+    if (lock?.holder === self && lock.doubt === null) return electionMs
+    if (lock?.doubt == null) return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
     return electionMs ?? inDoubtResendAtMs(view, this.#isThere, refreshPolicy.lastResort)
   }
 }

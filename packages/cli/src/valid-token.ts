@@ -10,6 +10,8 @@ import type { GetTokenOptions, IdToken, Token } from "#api/types"
 import type { Context } from "./context.ts"
 import { requireProfileOrStore, withSession } from "./with-session.ts"
 
+const RATE_LIMIT_MS = 60_000
+
 /**
  * @param use - gets the token as soon as it is known. The session is closed afterwards, which takes
  *   several syncs of the disk.
@@ -39,7 +41,9 @@ export async function validToken(
       "leave out --cached-only to refresh it",
     )
   const best = cached?.best(required) ?? null
-  if (best !== null) return used(best)
+  // A hold that outlasts the rate limit is the server's. Another device may have a new login by now.
+  const isLongHold = (best?.refreshableAt ?? 0) > Date.now() + RATE_LIMIT_MS
+  if (best !== null && !(mayBeOutdated && isLongHold)) return used(best)
   const sinceMs = performance.now()
   const refreshes = !cachedOnly
   return withSession({ ...context, stored, patienceMs: timeoutMs, refreshes }, async (session) => {

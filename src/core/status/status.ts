@@ -394,7 +394,9 @@ function stageWhileWaiting<Code extends CauseCode>(
   if (!view.caughtUp || view.mayResend) return stageNow("connecting", cause)
   if (view.wallMs < stuckMs) return stageNow("connecting", cause, stuckMs)
   if (view.resendsItself === true) return stageNow("connecting", view.quorum ? cause : "no_quorum")
-  return stageNow("relogin", "stuck")
+  // As after a sleep, the quorum may be about to show that the wait has long been over.
+  const mayLearnMore = !view.quorum && view.expectsQuorum === true
+  return mayLearnMore ? stageNow("connecting", cause) : stageNow("relogin", "stuck")
 }
 
 /**

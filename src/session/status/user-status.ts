@@ -41,7 +41,8 @@ export class UserStatus {
 
   #staged(status: ClusterStatus): ClusterStatus {
     const { noQuorumSince = -Infinity, quorum, stage, waitingSince = Infinity } = status
-    const isOldRejection = this.#isCatchingUp && this.#retriesRejection(status)
+    const isOldRejection =
+      (this.#isCatchingUp && this.#retriesRejection(status)) || this.#revivesRejection(status)
     this.#isCatchingUp = isOldRejection || GAPS.has(status.cause)
     if (!isInTrouble(status)) {
       if (stage === "ready" || this.#last?.stage === "relogin") this.#wait.stop()
@@ -71,6 +72,19 @@ export class UserStatus {
     return (
       stage === "connecting" && isDue && inDoubtSince === null && permanentFailureOf(cause) !== null
     )
+  }
+
+  /** An idle device begins with the rejection that it last read from the storage, however old. */
+  #revivesRejection({
+    cause,
+    holder,
+    nextAttemptAt,
+    stage,
+    storageWitness,
+  }: ClusterStatus): boolean {
+    const wasWell = this.#last?.stage === "ready" && this.#last.cause === null
+    const isAsking = storageWitness === "ok" && holder === null && nextAttemptAt === null
+    return wasWell && isAsking && stage === "connecting" && permanentFailureOf(cause) !== null
   }
 
   /** A cause that the user is reading stays during a gap. */

@@ -57,14 +57,6 @@ interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> 
   readonly refreshesWithoutQuorum: () => boolean
 }
 
-/**
- * True if nothing delays the next attempt, whose lock may take seconds to reach a storage witness.
- * The status still has the cause of the last failure meanwhile.
- */
-function isTakingLock({ holder, nextAttemptAt, storageWitness }: ClusterStatus): boolean {
-  return storageWitness === "ok" && holder === null && nextAttemptAt === null
-}
-
 export class TokenWait {
   readonly token: Promise<CurrentToken>
   readonly #options: TokenWaitOptions
@@ -76,6 +68,8 @@ export class TokenWait {
   #insists: boolean
   #pauseMs = OLD_PROBLEM_MS
   #isOver = false
+  /** Since when nothing has delayed the next attempt, on the monotonic clock. */
+  #dueSinceMs: number | null = null
   #cancelLook: () => void = () => {}
   #cancelSearch: () => void = () => {}
 
@@ -132,11 +126,25 @@ export class TokenWait {
     // The standby login brings the token, whatever has ended the shared login.
     if (status.stage === "relogin") return
     if (this.#insists && !isFleetRecordUnreadable(status.cause)) return
-    const failsFast = !isTakingLock(status) && shouldFailFast(status, this.#untilMs)
+    const failsFast = !this.#isTakingLock(status) && shouldFailFast(status, this.#untilMs)
     if (failsFast && !this.#canRecoverFrom(status.cause)) return this.fail(failFastError(status))
     // This program's own settings may mend the problem long before the next attempt.
     const waitMs = failsFast ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
     this.#lookAfter(waitMs + OLD_PROBLEM_MS)
+  }
+
+  /**
+   * True if nothing delays the next attempt, whose lock may take seconds to reach a storage witness
+   * or a peer. The status still has the cause of the last failure meanwhile. The wait for peers is
+   * limited, because the primary process of an older release may plan no attempt at all.
+   */
+  #isTakingLock({ holder, members, nextAttemptAt, storageWitness }: ClusterStatus): boolean {
+    const nowMs = this.#options.clock.nowMs()
+    const isDue = holder === null && nextAttemptAt === null
+    this.#dueSinceMs = isDue ? (this.#dueSinceMs ?? nowMs) : null
+    if (this.#dueSinceMs === null) return false
+    if (storageWitness === "ok") return true
+    return members.length > 1 && nowMs < this.#dueSinceMs + QUORUM_SEARCH_MS
   }
 
   #attempted(event: AttemptEvent): void {

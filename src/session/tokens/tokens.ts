@@ -21,6 +21,7 @@ import {
   type CurrentToken,
   tokenFor,
 } from "../../core/ports/coordinator.ts"
+import { REFRESH_LIMIT_WINDOW_MS } from "../../core/refresh/state/refresh-limit.ts"
 import { advisesNewLogin } from "../../core/status/actions.ts"
 import { needsLoginFirst, permanentFailureOf } from "../../core/status/fail-fast.ts"
 import { callListener } from "../call-listener.ts"
@@ -154,10 +155,12 @@ export class TokenSession {
     checkGetTokenOptions(options)
     this.#feed.checkTarget(target)
     if (mode === "cached-only") throw noValidToken()
-    if (!isConfirmed && mayFailFromOldState(coordinator.status()))
+    const best = token && bestTokenWhileRateLimited(token, leftMs, requirement, clock)
+    const status = coordinator.status()
+    const mayBeOld = best !== null && mayHoldFromOldState(best, status, clock.wallMs())
+    if (!isConfirmed && (mayBeOld || mayFailFromOldState(status)))
       return this.#getAfter(options, (wait) => this.#feed.readStore(wait))
     this.#throwIfRefreshCannotHelp(requirement.force)
-    const best = token && bestTokenWhileRateLimited(token, leftMs, requirement, clock)
     if (best !== null) {
       coordinator.used(target ?? undefined)
       return best
@@ -171,11 +174,12 @@ export class TokenSession {
     } catch (error) {
       if (isConfirmed || !isQuorateError(error) || error.code !== "LOGIN_REQUIRED") throw error
       // A member that has just started may report that from its own log.
-      const { epoch } = coordinator.status()
+      const { cause, epoch } = coordinator.status()
       const rest = { ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }
       return this.#getAfter(rest, async (wait) => {
         await this.#feed.readStore(wait)
-        if ((coordinator.token()?.epoch ?? 0) <= epoch) throw error
+        const isHolderBack = cause === "stuck" && !needsLoginFirst(coordinator.status())
+        if ((coordinator.token()?.epoch ?? 0) <= epoch && !isHolderBack) throw error
       })
     }
   }
@@ -300,6 +304,16 @@ export class TokenSession {
       this.#feed.demand(this.#feed.current(null), { target: null, force })
     throw loginRequired(status)
   }
+}
+
+/**
+ * True if the server, and not the rate limit, leaves the caller with this token. That can last
+ * until it expires, although another device may have got a newer one.
+ */
+function mayHoldFromOldState(held: Token, status: ClusterStatus, wallMs: number): boolean {
+  // A token that merely expires soon still works, and such calls may be frequent.
+  if (status.members.length <= 1 || held.unmet === "minTtlMs") return false
+  return status.cause !== null || (held.refreshableAt ?? 0) > wallMs + REFRESH_LIMIT_WINDOW_MS
 }
 
 /** True if the call would fail at once, although another device may have ended the problem. */
