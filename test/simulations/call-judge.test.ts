@@ -41,6 +41,7 @@ function apart() {
     quitAtMs: () => null,
     areConnected: (device: string, other: string) => device === other,
     serverFailure: () => state.failure,
+    attemptAtMs: () => -Infinity,
     mismatch: () => null,
     issuedAtMs: () => 0,
   }
@@ -72,7 +73,7 @@ function apart() {
   const fails = (code: string, afterMs: number): string | null => {
     const call = calls.tokenRequested("m1")
     pass(afterMs)
-    return call.failed(code)
+    return call.failed(code)()
   }
   logIn("m0", "first")
   judge.served("m1", "first")

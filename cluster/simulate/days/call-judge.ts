@@ -30,6 +30,8 @@ import { COMMIT_AFTER_OUTAGE_MS, type Facts, Obstacles } from "./obstacles.ts"
 
 /** Timers fire a little late, and a `Date` header has whole seconds. */
 const TOLERANCE_MS = 2_000
+/** The result of a request has been committed after this time. */
+const ATTEMPT_MS = 3_000
 const REQUESTS_PER_MINUTE_MAX = 12
 
 /** A stretch of time on one device, with every excuse that it had in it. */
@@ -39,6 +41,8 @@ export interface Period {
   readonly excuses: Set<Excuse>
   /** When it last had an excuse, or else the start. */
   excusedAtMs: number
+  /** When the first attempt to refresh was made in it. */
+  attemptAtMs?: number
 }
 
 /** The options of `getToken` that the judge knows. Tokens are named by their refresh token. */
@@ -58,9 +62,17 @@ export interface Served {
   readonly isUnmet: boolean
 }
 
+interface Failure {
+  readonly code: string
+  readonly tookMs: number
+  /** How long the backoff of an earlier failure has delayed the call's first attempt. */
+  readonly pausedMs: number
+}
+
 export interface TokenCall extends Period {
   served(token: Served): string | null
-  failed(code: string): string | null
+  /** Call the result a few seconds later, when an attempt that had begun has reached the server. */
+  failed(code: string): () => string | null
 }
 
 export class CallJudge {
@@ -92,6 +104,7 @@ export class CallJudge {
     this.obstacles.update()
     const histories = facts.devices().map((device) => this.historyOf(device))
     for (const period of [...histories, ...this.#calls]) {
+      this.#noteAttempt(period)
       if (!facts.isRunning(period.device)) continue
       for (const excuse of this.obstacles.excusesOf(period.device)) {
         period.excuses.add(excuse)
@@ -99,6 +112,11 @@ export class CallJudge {
         this.#excusedAtMs.set(period.device, facts.nowMs())
       }
     }
+  }
+
+  #noteAttempt(period: Period): void {
+    const atMs = this.#facts.attemptAtMs()
+    if (atMs >= period.startMs) period.attemptAtMs ??= atMs
   }
 
   /** Empty if the device is owed a token now. */
@@ -190,8 +208,16 @@ export class CallJudge {
     if (wish.isForced === true || wish.minTtlMs !== undefined) this.refreshRequested()
     if (wish.rejected !== undefined) this.#unwanted.add(wish.rejected)
     const call = this.#begin(device)
+    const { isBackingOff } = this.obstacles
     return Object.assign(call, {
-      failed: (code: string) => this.#failed(call, wish, code),
+      failed: (code: string) => {
+        const [tookMs, late] = [this.#end(call), this.#late(call)]
+        return () => {
+          this.#noteAttempt(call)
+          const pausedMs = isBackingOff ? (call.attemptAtMs ?? call.startMs) - call.startMs : 0
+          return this.#wrongError(call, wish, { code, pausedMs, tookMs }) ?? late
+        }
+      },
       served: (token: Served) => {
         const { isUnmet, refreshToken } = token
         // A cached token may be old, because an idle device sends nothing.
@@ -238,21 +264,22 @@ export class CallJudge {
     return endMs - nowMs < (wish.minTtlMs ?? 0) ? "which expires too soon" : null
   }
 
-  #failed(
+  #wrongError(
     call: Period,
     { failFast = false, timeoutMs = TIMEOUT_MS }: Wish,
-    code: string,
+    { code, pausedMs, tookMs }: Failure,
   ): string | null {
-    const tookMs = this.#end(call)
     const excuses = call.excuses.has(LOGGED_OUT) ? [LOGGED_OUT] : [...call.excuses]
     const allowed = excuses.map(({ getToken, isTransient }): Deadlines => {
       if (!failFast || !("TIMEOUT" in getToken)) return getToken
       return { ...(isTransient !== true && getToken), NO_VALID_TOKEN: PROMPT_MS }
     })
     const isEarly = !failFast && tookMs < PROMPT_MS && excuses.every((one) => one.isTransient)
+    // An attempt that is due within the timeout may succeed, so it is worth the wait.
+    if (pausedMs > timeoutMs - ATTEMPT_MS) allowed.push({ TIMEOUT: TIMEOUT_MS })
+    const spentMs = code === "TIMEOUT" || pausedMs > tookMs ? tookMs : tookMs - pausedMs
     // The deadlines are those of a call with the default timeout.
-    if (allows(allowed, code, tookMs - (timeoutMs - TIMEOUT_MS)) && !isEarly)
-      return this.#late(call)
+    if (allows(allowed, code, spentMs - (timeoutMs - TIMEOUT_MS)) && !isEarly) return null
     return `rule 4: ${call.device} gets ${code} after ${tookMs} ms, while ${namesOf(excuses)}`
   }
 

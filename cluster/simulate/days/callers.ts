@@ -39,9 +39,10 @@ export async function call(
   day.count("calls")
   day.note?.(`${name} gets ${typeof result === "string" ? result : result.accessToken}`)
   if (typeof result === "string") {
-    day.report(judged.failed(result))
+    const verdict = judged.failed(result)
     day.count("excused calls")
     await home.runFor(REPORT_MS)
+    day.report(verdict())
     day.report(statuses.failed(name, day.screenOf(device).banner, result))
     return null
   }

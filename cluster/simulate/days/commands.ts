@@ -5,7 +5,14 @@ import type { LoginOptions } from "../../../src/session/types.ts"
 import type { Device } from "../availability/device.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import { codeOf } from "./callers.ts"
-import { type Command, COMMAND_MS, type Deadlines, LOGGED_OUT, PROMPT_MS } from "./excuses.ts"
+import {
+  type Command,
+  COMMAND_MS,
+  type Deadlines,
+  ENDED,
+  LOGGED_OUT,
+  PROMPT_MS,
+} from "./excuses.ts"
 import type { OrdinaryDay } from "./ordinary-day.ts"
 import type { ServerFailure } from "./server-failures.ts"
 
@@ -154,10 +161,14 @@ export async function takeOverIfSafe(
   if (isWell && value?.type === "hopeless")
     day.report(`rule 5: ${device.name} calls a login that works hopeless`)
   if (value?.type !== "safe") return
+  const previewMs = day.home.nowMs
   await meanwhile?.()
   day.count("safe takeovers")
   day.calls.refreshRequested()
-  await give(day, device, "takeOver", () => session.takeOver())
+  // If the server has rejected the token since, there is a risk that the preview didn't show.
+  const hasNewRisk = day.provider.attemptAtMs >= previewMs && day.excuses(device).includes(ENDED)
+  const expected: Deadlines = hasNewRisk ? { HOLDS_TURN: PROMPT_MS } : {}
+  await give(day, device, "takeOver", () => session.takeOver(), expected)
   await day.home.runFor(TAKEOVER_MS)
 }
 

@@ -75,6 +75,14 @@ export const AFTER_RESEND: Excuse = {
   causes: /^earlier_request$/,
 }
 
+/** It allows no error. */
+export const NOT_EXPIRED: Excuse = {
+  name: "the server of this login replaces only expired tokens",
+  getToken: {},
+  causes: /^refused_early_/,
+  holdsToken: true,
+}
+
 export const DESTROYED: Excuse = {
   name: "a response was destroyed",
   getToken: ASKS,

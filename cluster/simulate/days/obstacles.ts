@@ -34,6 +34,8 @@ export interface Facts {
   quitAtMs(device: string): number | null
   areConnected(device: string, other: string): boolean
   serverFailure(): ServerFailure | null
+  /** When a device last sent a refresh, or failed to read the metadata for one. */
+  attemptAtMs(): number
   /** Why the device's application can't use the login of this token. Null if it can. */
   mismatch(device: string, refreshToken: string): Excuse | null
   issuedAtMs(refreshToken: string): number
@@ -63,10 +65,15 @@ export class Obstacles {
   readonly #caughtUpAtMs = new Map<string, number>()
   /** Since when each running device has run. */
   readonly #running = new Map<string, number>()
+  /** The devices that have had no response from the server since their machine has booted. */
+  readonly #withoutTime = new Set<string>()
   #request: Request | null = null
   /** The failures since the last success, and until when each may delay the next attempt. */
   readonly #failures = new Map<ServerFailure, number>()
   #failedRequests = 0
+  #authorized: { readonly refreshToken: string; readonly atMs: number } | null = null
+  /** The logins for which the server has refused a refresh as too early. */
+  readonly #lateLogins = new Set<object>()
   #isLoggingOut = false
   /** The logouts that only their devices may know. */
   #logouts: readonly Logout[] = []
@@ -106,15 +113,37 @@ export class Obstacles {
   // -- what happens -----------------------------------------------------------------------------
 
   requested(device: string, refreshToken: string): void {
-    const [atMs, failure, last] = [this.#facts.nowMs(), this.#facts.serverFailure(), this.#request]
+    const [atMs, failure, last] = [
+      this.#facts.nowMs(),
+      this.#failureOf(refreshToken),
+      this.#request,
+    ]
+    if (failure?.faults?.refusesEarly === true)
+      this.#lateLogins.add(this.#judge.loginOf(refreshToken))
     const isResend = last?.refreshToken === refreshToken && this.#isInDoubt(last)
     this.#request = { device, atMs, refreshToken, failure, isResend, isCommitted: false }
     if (hasFailed(this.#request)) this.#failedRequests += 1
     else this.#forgetFailures()
+    if (failure === null) this.#withoutTime.delete(device)
+  }
+
+  #failureOf(refreshToken: string): ServerFailure | null {
+    const failure = this.#facts.serverFailure()
+    return failure?.faults?.refusesEarly === true && this.#hasExpired(refreshToken) ? null : failure
+  }
+
+  #hasExpired(refreshToken: string): boolean {
+    const facts = this.#facts
+    return facts.nowMs() >= facts.issuedAtMs(refreshToken) + facts.lifetimeMs
+  }
+
+  lostPower(device: string): void {
+    this.#withoutTime.add(device)
   }
 
   /** The user has authorized a login, and the server has issued this token. */
   authorized(device: string, refreshToken: string): void {
+    this.#authorized = { refreshToken, atMs: this.#facts.nowMs() }
     this.#loggedOutDevices.clear()
     for (const logout of this.#logouts)
       if (logout.device !== device) this.#withheld.push([logout.device, refreshToken])
@@ -178,6 +207,13 @@ export class Obstacles {
     return isOver && this.#isInDoubt(request) && !this.#facts.isRunning(request.device)
   }
 
+  /** True if the next attempt may have to wait, because the last one has failed. */
+  get isBackingOff(): boolean {
+    const [nowMs, present] = [this.#facts.nowMs(), this.#facts.serverFailure()]
+    const hasPause = [...this.#failures].some(([one, ms]) => one !== present && nowMs < ms)
+    return hasPause || this.#failedRequests > 0
+  }
+
   isResentElsewhere(device: string): boolean {
     const request = this.#request
     return request !== null && request.device !== device && this.#isInDoubt(request)
@@ -201,9 +237,13 @@ export class Obstacles {
     if (!facts.hasQuorum(device)) excuses.push(EXCUSE.NO_QUORUM)
     if (this.#hasEnded(device)) excuses.push(EXCUSE.ENDED)
     const newest = this.#judge.newest()
-    const mismatch =
-      newest === null || this.isLoggedOut(newest) ? null : facts.mismatch(device, newest)
-    if (mismatch !== null) excuses.push(mismatch)
+    for (const token of [newest, this.#committing]) {
+      const mismatch =
+        token === null || this.isLoggedOut(token) ? null : facts.mismatch(device, token)
+      if (mismatch !== null && !excuses.includes(mismatch)) excuses.push(mismatch)
+    }
+    const isLate = newest !== null && this.#lateLogins.has(this.#judge.loginOf(newest))
+    if (isLate && !this.#hasExpired(newest)) excuses.push(EXCUSE.NOT_EXPIRED)
     for (const [failure, untilMs] of this.#failures)
       if (
         failure === facts.serverFailure() ||
@@ -214,10 +254,22 @@ export class Obstacles {
     return [...excuses, ...this.#byLastRequest(device)]
   }
 
-  /** A machine that has just booted can't tell whether the server's `Retry-After` has passed. */
+  /** A device that only guesses the server's time can't tell how much of a wait has passed. */
+  #waitsRestartAtMs(device: string): number {
+    return this.#withoutTime.has(device) ? (this.#running.get(device) ?? -Infinity) : -Infinity
+  }
+
   #pausesAgain(device: string, { faults }: ServerFailure): boolean {
     const pauseMs = 1_000 * (faults?.outage?.retryAfterSeconds ?? 0)
-    return this.#facts.nowMs() < (this.#running.get(device) ?? -Infinity) + pauseMs
+    return this.#facts.nowMs() < this.#waitsRestartAtMs(device) + pauseMs
+  }
+
+  /** The token of a new login, which a leader may apply before any caller has got it. */
+  get #committing(): string | null {
+    const login = this.#authorized
+    return login !== null && this.#facts.nowMs() < login.atMs + COMMIT_MS
+      ? login.refreshToken
+      : null
   }
 
   #hasEnded(device: string): boolean {
@@ -239,8 +291,7 @@ export class Obstacles {
     const stuck = isApart && nowMs >= Math.min(atMs, expiryMs) + STUCK_MS ? [EXCUSE.STUCK] : []
     if (!this.#isInDoubt(request)) {
       const isAway = !isCommitted && isApart && nowMs < this.#actsAtMs(holder, atMs)
-      // After a boot, a device can't tell how long ago the resend was.
-      const fromMs = Math.max(atMs, this.#running.get(device) ?? atMs)
+      const fromMs = Math.max(atMs, this.#waitsRestartAtMs(device))
       const isHeld = isResend && nowMs < fromMs + FAILED_REQUEST_MS
       return [
         ...(isAway ? [EXCUSE.HOLDER_AWAY, ...stuck] : []),
@@ -252,7 +303,8 @@ export class Obstacles {
     const failedAtMs = atMs + (request.failure?.faults === undefined ? RESPONSE_MS : 0)
     const dueMs = Math.max(failedAtMs + FAILED_REQUEST_MS, expiryMs, ...this.#failures.values())
     // After a boot, the holder doesn't know how long ago it has sent.
-    const resendMs = this.#actsAtMs(holder, dueMs) + (isLost ? STUCK_MS : FAILED_REQUEST_MS)
+    const marginMs = this.#withoutTime.has(holder) ? FAILED_REQUEST_MS : COMMIT_MS
+    const resendMs = this.#actsAtMs(holder, dueMs) + (isLost ? STUCK_MS : marginMs)
     if (nowMs >= resendMs) return lost
     const wait = resendMs === Infinity ? EXCUSE.HOLDER_AWAY : EXCUSE.IN_DOUBT
     return [...lost, wait, ...stuck, ...this.#failures.keys()]

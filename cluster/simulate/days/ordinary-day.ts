@@ -60,6 +60,7 @@ export class OrdinaryDay {
     this.around = new Surroundings(home, {
       update: provider.update,
       started: (device) => this.#started(device),
+      lostPower: (device) => this.calls.obstacles.lostPower(device.name),
       woke: (device) => this.statuses.busy(device.name),
     })
     const facts = this.#facts()
@@ -116,6 +117,7 @@ export class OrdinaryDay {
       quitAtMs: (name) => around.quitAtMs(device(name)),
       areConnected: (name, other) => around.areConnected(device(name), device(other)),
       serverFailure: () => provider.failure,
+      attemptAtMs: () => provider.attemptAtMs,
       mismatch: (name, refreshToken) => this.versions.mismatch(name, refreshToken),
       issuedAtMs: (refreshToken) => home.world.server.issuedAtMs(refreshToken),
     }

@@ -71,12 +71,19 @@ export class Provider {
   }
 
   #afterDiscovery(endpoint: TokenEndpoint): TokenEndpoint {
+    const attempt = (): void => {
+      if (this.#failure?.metadata !== undefined) this.attemptAtMs = this.#world().scheduler.nowMs
+      this.#world().stir()
+      this.discover()
+    }
     return {
       ...endpoint,
+      tryConnection: async (signal) => {
+        attempt()
+        return (await endpoint.tryConnection?.(signal)) ?? null
+      },
       prepare: async (...given) => {
-        if (this.#failure?.metadata !== undefined) this.attemptAtMs = this.#world().scheduler.nowMs
-        this.#world().stir()
-        this.discover()
+        attempt()
         return endpoint.prepare(...given)
       },
       revoke: async (...given) => {

@@ -115,9 +115,8 @@ export const SERVER_FAILURES: readonly ServerFailure[] = [
   { ...harmless("a slow response", { route: { slowMs: 18_000 } }), isTransient: true },
 ]
 
-/** A 200 confirms a revocation whatever its body says (RFC 7009 §2.2), so those are left out. */
+/** The failures that keep a request from the server. */
 export const REVOCATION_FAILURES: readonly ServerFailure[] = SERVER_FAILURES.filter(
   ({ faults, metadata, route }) =>
-    (faults?.outage?.status ?? 200) !== 200 ||
-    (metadata ?? route?.refused ?? route?.requestLost) !== undefined,
+    (faults?.outage ?? metadata ?? route?.refused ?? route?.requestLost) !== undefined,
 )

@@ -41,6 +41,8 @@ export class StatusJudge {
   readonly #facts: Facts
   /** When each device last began to need its cluster: at a start, a wake or a call. */
   readonly #busySinceMs = new Map<string, number>()
+  /** Since when each device hasn't been ready. A further call doesn't start that wait again. */
+  readonly #unreadySinceMs = new Map<string, number>()
   readonly #predictions = new WeakMap<Period, { readonly atMs: number; readonly forMs: number }>()
 
   constructor(calls: CallJudge, facts: Facts) {
@@ -57,6 +59,7 @@ export class StatusJudge {
     const isLoggedOut = this.#calls.excuses(device).includes(LOGGED_OUT)
     const { excuses } = this.#calls.historyOf(device)
     const busyMs = this.#facts.nowMs() - (this.#busySinceMs.get(device) ?? -Infinity)
+    const waitedMs = Math.max(busyMs, this.#unreadyMs(device, banner))
     if (UNFINISHED.test(banner.text)) return `rule 7: ${device} shows "${banner.text}"`
     if (isLoggedOut && banner.cause !== "logged_out")
       return wrong(device, banner, "after its logout")
@@ -67,9 +70,19 @@ export class StatusJudge {
       return isTrue ? null : wrong(device, banner, `while ${namesOf(excuses)}`)
     }
     if (excuses.size > 0) return null
-    const mayShow = busyMs >= SILENT_MS && busyMs <= PROMPT_MS
+    const mayShow = waitedMs >= SILENT_MS && busyMs <= PROMPT_MS
     if (!banner.asks && (banner.isSilent || mayShow)) return null
     return wrong(device, banner, "while nothing is wrong")
+  }
+
+  /** Zero if the banner that began the wait is too old to belong to it. */
+  #unreadyMs(device: string, { stage }: Banner): number {
+    const nowMs = this.#facts.nowMs()
+    const sinceMs = this.#unreadySinceMs.get(device) ?? -Infinity
+    const goesOn = nowMs - sinceMs <= PROMPT_MS
+    if (stage === "ready") this.#unreadySinceMs.delete(device)
+    else if (!goesOn) this.#unreadySinceMs.set(device, nowMs)
+    return goesOn ? nowMs - sinceMs : 0
   }
 
   /**

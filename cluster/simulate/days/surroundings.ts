@@ -27,6 +27,7 @@ export interface SurroundingsListener {
   readonly update: () => void
   readonly started: (device: Device) => void
   readonly woke: (device: Device) => void
+  readonly lostPower: (device: Device) => void
 }
 
 export class Surroundings {
@@ -177,6 +178,7 @@ export class Surroundings {
     this.#lastSeen.set(device, this.lastSeenOn(device))
     this.#quitAtMs.delete(device)
     this.#change(() => device.losePower())
+    this.#listener.lostPower(device)
   }
 
   /** Lets a response reach the device's disk and nothing else, and then takes its power. */
