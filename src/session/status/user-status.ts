@@ -27,6 +27,9 @@ export class UserStatus {
   /** True from a gap until the member has more than an old rejection to report. */
   #isCatchingUp = false
 
+  /** When the primary process was lost, on the monotonic clock, until the next one knows more. */
+  #primaryLostMs: number | null = null
+
   constructor(clock: Clock) {
     this.#clock = clock
     this.#wait = new WaitTimer(clock)
@@ -44,8 +47,9 @@ export class UserStatus {
     const isOldRejection =
       (this.#isCatchingUp && this.#retriesRejection(status)) || this.#revivesRejection(status)
     this.#isCatchingUp = isOldRejection || GAPS.has(status.cause)
+    const isHandover = this.#isHandover(status)
     if (!isInTrouble(status)) {
-      if (stage === "ready" || this.#last?.stage === "relogin") this.#wait.stop()
+      if ((stage === "ready" && !isHandover) || this.#last?.stage === "relogin") this.#wait.stop()
       if (stage === "refreshing") this.#wait.run()
       return status
     }
@@ -60,6 +64,15 @@ export class UserStatus {
     const { waitLength: _, ...facts } = status
     const cause = isOldRejection && waitedMs < EXPLAIN_MS ? "token_pending" : status.cause
     return statusAfter({ ...facts, cause }, waitedMs)
+  }
+
+  /** A rejected token looks usable until the next primary process has heard of the caller. */
+  #isHandover({ cause, stage }: ClusterStatus): boolean {
+    const nowMs = this.#clock.nowMs()
+    if (nowMs >= (this.#primaryLostMs ?? Infinity) + SILENT_MS) this.#wait.stop()
+    if (stage !== "ready" || !GAPS.has(cause) || !this.#wait.isRunning) this.#primaryLostMs = null
+    else if (cause === "host_lost") this.#primaryLostMs ??= nowMs
+    return this.#primaryLostMs !== null
   }
 
   /** A rejection in the log isn't certain any more if the next attempt is due. */
