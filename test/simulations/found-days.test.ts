@@ -26,6 +26,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "m0 confirms a safe takeover after the other lost power, m1 needs a token, two hours pass",
   "a device that wakes reads the storage before it gives up on a holder":
     "m0 meets a 502, m1 needs a token, all sleep for three months, m0 logs in, m1 comes home",
+  "a holder without a caller resends for a device that can't ask it":
+    "m0 meets a 502, m0 shuts down, m0 comes home, two hours pass, m1 needs a token",
+  "a wait goes on when the application takes over from its committer":
+    "three computers, no storage, m2 logs out offline and shuts down, m1 goes away, m0 has its token rejected, m0 restarts",
   "a captive portal doesn't confirm a revocation": "m0 revokes and meets a captive portal",
 }
 

@@ -200,6 +200,12 @@ export class CallJudge {
     for (const token of this.#judge.issued()) this.#unwanted.add(token)
   }
 
+  /** A takeover refreshes now, whatever delay the server has asked for. */
+  takeoverConfirmed(): void {
+    this.refreshRequested()
+    this.#retryAfter = null
+  }
+
   // -- tokens -----------------------------------------------------------------------------------
 
   /** Rules 4 and 5. */

@@ -20,6 +20,7 @@ import type { ServerFailure } from "./server-failures.ts"
 export const TAKEOVER_MS = 300_000
 /** A failed revocation is repeated within this time. */
 const REVOCATION_RETRY_MS = 120_000
+const CONNECT_MS = 1_000
 
 interface Outcome<T> {
   readonly value?: T
@@ -122,6 +123,8 @@ function openLoginPage(day: OrdinaryDay, { name }: Device, shown?: () => void): 
 
 export async function logOut(day: OrdinaryDay, device: Device, revoke: boolean): Promise<void> {
   const { application, name } = device
+  // An application that has started in this very moment isn't connected to its peers yet.
+  if (!day.around.hasStorage) await day.home.runFor(CONNECT_MS)
   const judgeSuccess = day.calls.logoutRequested(name)
   const succeeded = day.judge.logoutRequested(name)
   const { value } = await give(day, device, "logout", () => application.session.logout({ revoke }))
@@ -164,7 +167,7 @@ export async function takeOverIfSafe(
   const previewMs = day.home.nowMs
   await meanwhile?.()
   day.count("safe takeovers")
-  day.calls.refreshRequested()
+  day.calls.takeoverConfirmed()
   // If the server has rejected the token since, there is a risk that the preview didn't show.
   const hasNewRisk = day.provider.attemptAtMs >= previewMs && day.excuses(device).includes(ENDED)
   const expected: Deadlines = hasNewRisk ? { HOLDS_TURN: PROMPT_MS } : {}

@@ -10,7 +10,7 @@
  */
 
 import type { CallJudge, Period } from "./call-judge.ts"
-import { LOGGED_OUT, namesOf, PROMPT_MS } from "./excuses.ts"
+import { type Excuse, LOGGED_OUT, namesOf, PROMPT_MS } from "./excuses.ts"
 import type { Facts } from "./obstacles.ts"
 
 /** A wait is silent for at least this long, and asks for nothing for at least that long. */
@@ -101,12 +101,20 @@ export class StatusJudge {
       return wrong(device, banner, `only ${when}`)
     if (waitedMs < PROMPT_MS || excusedAtMs < nowMs) return null
     // Once nothing blocks the refresh any more, it is true that the token is on its way.
-    const isBlocked = this.#calls.excuses(device).some(({ getToken }) => "TIMEOUT" in getToken)
+    const isBlocked = this.#calls
+      .excuses(device)
+      .some((excuse) => "TIMEOUT" in excuse.getToken && excuse !== this.#unknownFailure(call))
     if (!isBlocked && !banner.isSilent && UNDER_WAY.test(banner.cause ?? "")) return null
     const isTrue = excuses.some(({ causes }) => causes.test(banner.cause ?? ""))
     if (banner.isSilent || !banner.explains || !isTrue) return wrong(device, banner, when)
     const needsAction = !ONLY_TIME_HELPS.test(banner.cause ?? "")
     return banner.asks || !needsAction ? null : wrong(device, banner, `with no action ${when}`)
+  }
+
+  /** The server's failure, if another obstacle has delayed the attempt that reveals it. */
+  #unknownFailure({ attemptAtMs = Infinity, excuses }: Period): Excuse | null {
+    const isUnknown = excuses.size > 1 && this.#facts.nowMs() < attemptAtMs + SILENT_MS
+    return isUnknown ? this.#facts.serverFailure() : null
   }
 
   /** Rule 8. Called each second while a caller waits, with the time of the last attempt. */
