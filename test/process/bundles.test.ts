@@ -6,6 +6,7 @@
 import { execFileSync } from "node:child_process"
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -45,6 +46,8 @@ const MAIN = `
       return openSession({ cluster, key: "env:KEY" }).catch(({ message }) => process.stdout.write(message))
     }
     const session = await openSession({ profile: process.env.QUORATE_PROFILE })
+    if (process.env.DELETES && process.argv.at(-1) === "force")
+      process.getBuiltinModule("node:fs").rmSync(process.env.DELETES, { recursive: true })
     const { generation } = await session.getToken({ mode: process.argv.at(-1) })
     process.stdout.write(generation + " " + session.status().courier)
     await session.close()
@@ -158,6 +161,7 @@ const ALONE = { ALONE: "1" }
 async function outputAfterKill(
   command: readonly [string, ...string[]],
   environment: NodeJS.ProcessEnv = {},
+  nextCommand = command,
 ): Promise<string> {
   const one = await lab(HOLD_ANSWERS)
   await one.loggedIn()
@@ -168,6 +172,7 @@ async function outputAfterKill(
   first.process.kill("SIGKILL")
   await first.ended
   letAnswer(one.server)
+  one.command = nextCommand
   const next = await vi.waitFor(async () => {
     const { stderr, stdout } = await one.run("refresh-if-needed")
     expect(stdout).not.toMatch(/^1 /)
@@ -176,6 +181,13 @@ async function outputAfterKill(
   expect(one.server.counters()).toMatchObject({ posts: 1, refreshes: 1, tokensSentTwice: 0 })
   expect(existsSync(trap)).toBe(false)
   return next
+}
+
+/** The same if an update has deleted the running version's folder before its first refresh. */
+function outputAfterUpdate(folder: string, command: (folder: string) => [string, ...string[]]) {
+  const old = `${folder}-old`
+  cpSync(folder, old, { recursive: true })
+  return outputAfterKill(command(old), { DELETES: old }, command(folder))
 }
 
 /** The same for an application that refreshes without `runProgram`. */
@@ -223,6 +235,24 @@ test.each(FORMATS)(
     run(join(BIN, "vite"), "build", "--logLevel=error", "--ssr=main.mjs", "--outDir", to)
 
     expect(await outputOf(join(to, `main.${format}`))).toEqual(EXPECTED)
+  },
+)
+
+test.for(["the system's Node", "its own Node"])(
+  "a bundle with %s keeps its login if it is killed after an update has deleted its folder",
+  async (node, { skip }) => {
+    const isOwn = node === "its own Node"
+    skip(isOwn && process.platform !== "linux", "needs /proc")
+    const to = place(`updated-${isOwn}`)
+    byEsbuild("main.mjs", `--outfile=${join(to, "main.cjs")}`)
+    if (isOwn) copyFileSync(process.execPath, join(to, "node"))
+
+    const output = await outputAfterUpdate(to, (folder) => [
+      isOwn ? join(folder, "node") : process.execPath,
+      join(folder, "main.cjs"),
+    ])
+
+    expect(output).toBe("2 process")
   },
 )
 
@@ -351,6 +381,7 @@ describe("with tools of the registry", { tags: "full" }, () => {
     )
 
     expect(await outputAfterKill([executable])).toBe("2 process")
+    expect(await outputAfterUpdate(to, (folder) => [join(folder, "application")])).toBe("2 process")
     expect(await refreshedAlone(executable)).toBe("2 inline, no refresh worker")
   })
 })

@@ -37,6 +37,7 @@ import {
   refreshWorkerArguments,
   startDetached,
   takePrestartedWorker,
+  workerTextArguments,
 } from "./start-process.ts"
 import type { ChildProcess } from "node:child_process"
 import type { Socket } from "node:net"
@@ -217,11 +218,11 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   }
 
   /** Returns the waiting process or a new one. Null if none can be started. */
-  #start(): RefreshWorkerProcess | null {
+  #start(program: readonly string[] | null = this.#program): RefreshWorkerProcess | null {
     if (this.#newestProcess?.isOver === true) this.#newestProcess = null
     const isDue = this.#options.clock.nowMs() >= (this.#failedUntilMs ?? -Infinity)
     const mayStart = isDue && !this.#isClosed
-    if (this.#newestProcess === null && this.#program !== null && mayStart) {
+    if (this.#newestProcess === null && program !== null && mayStart) {
       const { files, identity, committer, handover } = this.#options
       const { encryptionKey } = identity
       const setup: RefreshWorkerSetup = {
@@ -232,7 +233,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
         committer,
         ...(handover && { handover: handover() }),
       }
-      this.#newestProcess = RefreshWorkerProcess.start(this.#program, setup)
+      this.#newestProcess = RefreshWorkerProcess.start(program, setup)
       this.#options.log?.debug?.("starting a refresh worker")
       if (this.#newestProcess === null) this.#failed()
       else if (this.#watched !== null) this.#newestProcess.watch(this.#watched)
@@ -242,13 +243,16 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
 
   async #ready(): Promise<RefreshWorkerProcess | null> {
     // A waiting refresh worker may have exited at this very moment, and a starting one may have
-    // been killed. So a second one may be started.
-    for (let tries = 0; tries < 2; tries += 1) {
-      const worker = this.#start()
+    // been killed. So a second one may be started. If that fails too, an update may have deleted
+    // the program's files.
+    const fromText = workerTextArguments()
+    for (const program of [this.#program, this.#program, ...(fromText ? [fromText] : [])]) {
+      const worker = this.#start(program)
       if (worker === null) return null
       const isReady = await withTimeoutOrNull(this.#options.clock, READY_TIMEOUT_MS, worker.ready)
       if (isReady === true && !worker.isOver) return worker
-      this.#newestProcess = null
+      // Another caller may already have started the next one.
+      if (this.#newestProcess === worker) this.#newestProcess = null
       worker.abandon()
       // The process runs, but isn't a refresh worker.
       if (isReady === null) break

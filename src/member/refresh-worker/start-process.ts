@@ -3,11 +3,13 @@
  * from its parent, and only those environment variables that a connection to the server needs. This
  * file also decides what runs as the refresh worker: a file that Node runs, the application itself
  * (`session/process/run-program.ts`), or text that Node reads from its stdin. The text is for
- * bundles, which have no such file beside them. It is never written to a file, so no other program
- * can change it and nothing is left behind.
+ * bundles, which have no such file beside them, and for applications whose files an update has
+ * deleted. It is never written to a file, so no other program can change it and nothing is left
+ * behind.
  */
 
 import type { ChildProcess } from "node:child_process"
+import { existsSync } from "node:fs"
 import type { Socket } from "node:net"
 import { fileURLToPath } from "node:url"
 import {
@@ -54,7 +56,11 @@ export function refreshWorkerArguments(): readonly string[] | null {
   const file = siblingProgramArgument(import.meta.url, "program")
   const own = Reflect.get(globalThis, REGISTERED) as readonly string[] | undefined
   if (own !== undefined && (file === null || isElectron())) return [...own, AS_REFRESH_WORKER]
-  if (file !== null) return [file]
+  return file === null ? workerTextArguments() : [file]
+}
+
+/** The arguments for a worker that needs none of the application's files. */
+export function workerTextArguments(): readonly string[] | null {
   return programText !== "" && canStartChildPrograms() ? [FROM_STDIN] : null
 }
 
@@ -101,7 +107,7 @@ export function startDetached(
   // Loaded late, because the refresh worker also loads this file but seldom starts a process, and
   // callers wait for the worker's own start.
   const { spawn } = process.getBuiltinModule("node:child_process")
-  const child = spawn(currentExecutable(), isNode ? runAsNodeArguments(args) : args, {
+  const child = spawn(executableToStart(), isNode ? runAsNodeArguments(args) : args, {
     detached: true,
     windowsHide: true,
     cwd: "/",
@@ -125,6 +131,15 @@ export function startDetached(
   }
   // A failed start doesn't have to be handled here, because callers check what the process does.
   return child.on("error", () => {})
+}
+
+/**
+ * An update may have deleted the executable. Linux can still start it through the link in `/proc`
+ * (proc_pid_exe(5)), but Electron also needs the files beside it.
+ */
+function executableToStart(): string {
+  const path = currentExecutable()
+  return process.platform !== "linux" || isElectron() || existsSync(path) ? path : "/proc/self/exe"
 }
 
 /** How long a process may go on finishing a refresh after SIGTERM, in ms. */
