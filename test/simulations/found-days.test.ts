@@ -6,20 +6,18 @@ import { expect, test } from "vitest"
 import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
 
 const DAYS: Readonly<Record<string, string>> = {
-  "a backoff ends with a sleep":
-    "m0 meets a 521, m0 meets a 521, m0 wakes after two hours, m0 needs a token",
   "a holder that waits for its response finds the other device's new login":
     "m1 meets a lost response, m0 logs in, m1 needs a token",
   "an old rejection isn't shown while the next attempt begins":
-    "m1 shuts down, m0 meets a CDN's challenge, m1 needs a token, five minutes pass, m1 needs a token",
+    "seed 5176, m0 follows the advice, m0 logs in, m1 restarts, m1 shuts down, m0 logs in, the storage is back, m0 meets a CDN's challenge, m1 follows the advice, five minutes pass, the storage is back, m1 needs a token",
   "a device that loses the race for the lock soon reads the result":
-    "m0 meets a 521, m1 waits through 100 s without the server",
+    "seed 5187, one grant, revokes previous, revokes families, m0 waits through 40 s without the storage, m1 loses power before the response, m1 follows the advice, m0 meets invalid_dpop_proof, m1 needs a token, m1 loses power with a new token, m1 meets a 502, m0 logs in, m0 meets a 521, m1 waits through 100 s without the server",
   "a lock request that is lost at a wake is repeated at once":
     "m1 meets a 407, m1 meets a 407, all sleep for three months, m1 needs a token",
   "a caller whose token the server won't replace yet gets the other device's new login":
     "m1 meets a server that refuses early refreshes, m0 logs in, m1 needs a token",
   "the same goes for a later token of such a login":
-    "m1 meets a server that refuses early refreshes, two hours pass, m1 has its token rejected, m0 logs in, m1 needs a token",
+    "m1 meets a server that refuses early refreshes, two hours pass, m1 needs a token, m0 logs in, m1 has its token rejected",
   "no attempt is predicted while the request of an earlier run is under way":
     "three computers, no storage, m1 meets a lost request, m1 restarts",
   "a device without a caller doesn't blame a holder that has finished":
@@ -30,10 +28,14 @@ const DAYS: Readonly<Record<string, string>> = {
     "m0 meets a 502, m0 shuts down, m0 comes home, two hours pass, m1 needs a token",
   "a wait goes on when the application takes over from its committer":
     "three computers, no storage, m2 logs out offline and shuts down, m1 goes away, m0 has its token rejected, m0 restarts",
+  "a call waits for the election that brings a login from the storage": "seed 229, three computers, m0 comes home, m1 logs out, m2 comes home, all sleep for three months, m0 logs in, m1 logs in, m1 loses power before the response, m2 needs a token",
+  "a device that has just started lets the holder connect before it asks for a login": "seed 641207183, three computers, no storage, m0 keeps a token file, m2 comes home, m2 follows the advice, m2 keeps a token file, m0 goes away, m0 meets a refused connection, m0 works for an hour, m0 is killed during a refresh, all sleep for three months, m1 follows the advice, two hours pass, m0 logs out offline and shuts down, m0 meets invalid_scope, m1 meets a 502, m1 waits through 40 s without the storage, m1 meets a 502, two months pass, the provider ends the grant, m1 loses a replaceable peer, m1 meets unreachable metadata",
+  "a catch-up that passes through an old rejection fails no call": "seed 277, three computers, revokes families, m2 follows the advice, two hours pass, m0 loses power, the storage is back, five minutes pass, m0 meets text before the response, the storage is back, m0 meets invalid_dpop_proof, m1 follows the advice, m1 logs out offline and shuts down, m2 needs a token, five minutes pass, m0 waits through 100 s without the server, m0 logs in, m2 meets invalid_scope, m1 shuts down, m2 follows the advice, two hours pass, m2 leaves, m1 loses power with a new token",
+  "a read of the storage just before a sleep isn't fresh after it": "seed 317, three computers, one grant, m0 follows the advice, m2 goes away, m1 comes home, m0 meets a lost response, m1 meets a 503, m2 is updated with a scope, two hours pass, m2 logs out and revokes, m0 wakes after two hours, m0 follows the advice, m2 comes home, m2 logs in, m1 needs a token at once, all sleep for three months, m1 comes home, m2 meets a 502, m0 meets a 502, the storage fails, m0 waits through 100 s without the server, m0 sleeps",
   "a captive portal doesn't confirm a revocation": "m0 revokes and meets a captive portal",
 }
 
-test.each(Object.entries(DAYS))("%s", async (_, steps) => {
+test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {
   expect((await liveDay(steps.split(", "))).violation).toBeNull()
 })
 

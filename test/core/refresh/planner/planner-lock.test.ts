@@ -355,3 +355,13 @@ test("a member without the login's provider asks for no lock, sets no timer, and
   const offer = { type: "send", to: "b", message: { ...message, type: "offer" } }
   expect(bench.step({ type: "message", from: "d", message })).toContainEqual(offer)
 })
+
+test("a sleep ends the backoff after a failure, but a change of the network doesn't", () => {
+  const bench = new Bench("b", STRICT)
+  bench.commit({ ...lock("c"), atMs: WALL } as LogEntry)
+  bench.commit(report(bench.open, { type: "unspent", cause: "http_521" }, "c"))
+
+  expect(bench.demand()).toEqual([])
+  expect(bench.step({ type: "resumed", isOnlyNetwork: true })).toEqual([])
+  expect(bench.step({ type: "resumed" })).toMatchObject([{ entry: { type: "lock" } }])
+})
