@@ -183,6 +183,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     }
     const { signal } = this.#untilClosed(options)
     const wasRejected = (await fallback?.wasSharedLoginRejected()) === true
+    // Another device may have made the login that a rejection calls for.
+    if (this.isNewLoginAdvised())
+      await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
     const isStored = await hasStoredLogin(coordinator, wasRejected, signal).finally(() =>
       signal.throwIfAborted(),
     )

@@ -277,8 +277,16 @@ export class Obstacles {
     return (
       judge.isOver() ||
       this.#isLoggingOut ||
+      this.#isLeftLoggedOut(device) ||
       this.#withheld.some(([on, first]) => on === device && judge.ageOf(first) !== OTHER)
     )
+  }
+
+  /** A peer may tell it that its login is over, but only a quorum brings the next one. */
+  #isLeftLoggedOut(device: string): boolean {
+    if (this.#facts.hasQuorum(device)) return false
+    const login = this.#judge.loginsServed(device).at(-1)
+    return login !== undefined && this.#loggedOutLogins.has(login)
   }
 
   #byLastRequest(device: string): readonly Excuse[] {

@@ -143,7 +143,7 @@ export class RetryTimes {
 
   #heldByServer(state: ClusterState, at: ClockReadings, force: boolean): number {
     const { failureDetails, retry } = state
-    const answeredMs = retry === null ? -Infinity : this.#answeredMs(retry, at)
+    const answeredMs = retry === null ? -Infinity : this.#answeredMs(retry, state.lastFailure, at)
     const askedUntilMs = answeredMs + (retry?.askedMs ?? 0)
     const pausedUntilMs = Math.max(answeredMs + (retry?.delayMs ?? 0), askedUntilMs)
     // Ask the system for its network only if there were rejections, because that takes a while on
@@ -176,7 +176,9 @@ export class RetryTimes {
   }
 
   /** When the server asked for the delay, by the server's time. */
-  #answeredMs({ delayMs, notBeforeMs }: Pause, at: ClockReadings): number {
+  #answeredMs({ delayMs, notBeforeMs }: Pause, cause: CauseCode | null, at: ClockReadings): number {
+    // A proxy's rejection names no delay, so this one is only a backoff.
+    if (cause === "http_407") return this.#rejectedAtMs(notBeforeMs - delayMs, at)
     return correctedTime(notBeforeMs - delayMs, this.#heard.failureMs, at)
   }
 
