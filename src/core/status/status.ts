@@ -129,12 +129,12 @@ const LASTING_FAILURES = 3
  * How long a refresh may take before its lock holder is blamed (ms). After the same time, another
  * member may replace the refresh lock of a silent holder if the replay policy allows it.
  */
-const OVERDUE_LOCK_MS = 15_000
+export const OVERDUE_LOCK_MS = 15_000
 /**
  * If the token has expired and it is still unclear after this time (ms) who has the next one, ask
  * the user for help.
  */
-const STUCK_AFTER_MS = 600_000
+export const STUCK_AFTER_MS = 600_000
 
 /**
  * When the login expires according to the server, on the same clock as `expiresAtMs`. Absent if the

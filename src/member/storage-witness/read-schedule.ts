@@ -6,6 +6,7 @@
 import type { StorageError } from "../../core/ports/witness-storage.ts"
 import { type RetryReason, storagePauseMs } from "../../core/refresh/storage-retries.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
+import { OVERDUE_LOCK_MS, STUCK_AFTER_MS } from "../../core/status/status.ts"
 import type { MemberOptions } from "../types.ts"
 import type { WitnessRunnerView } from "./device-view.ts"
 
@@ -32,6 +33,7 @@ export class ReadSchedule {
   #mustRead = true
   /** When the copy was last known to be the object's newest version. */
   #confirmedAtMs = -Infinity
+  #loadedAtMs = -Infinity
   #wantedUntilMs = -Infinity
   /** The reads since the last write, wake or new caller. */
   #attempts = 0
@@ -70,10 +72,33 @@ export class ReadSchedule {
    */
   dueAtMs(device: WitnessRunnerView, isLoaded: boolean): number {
     const atMs = this.#needsRead(device, isLoaded) ? this.pausedUntilMs(device) : Infinity
+    if (!isLoaded) return atMs
     // A holder that waits for a response or a resend writes nothing. So only a read shows that
     // another device has taken over, or has a new login.
-    const waits = isLoaded && (device.mayResendAlone || (this.#isWanted && device.holdsLockAlone))
-    return waits ? Math.min(atMs, this.#confirmedAtMs + HOLDER_READ_MS) : atMs
+    const waits = device.mayResendAlone || (this.#isWanted && device.holdsLockAlone)
+    return Math.min(
+      atMs,
+      waits ? this.#confirmedAtMs + HOLDER_READ_MS : this.#beforeBlameMs(device),
+    )
+  }
+
+  /**
+   * Even without a caller, the status blames an absent lock holder, and later asks for a login. It
+   * counts from the token's expiry or from when it saw the lock. The holder may have finished.
+   */
+  #beforeBlameMs({ lockedTokenEndMs }: WitnessRunnerView): number {
+    if (lockedTokenEndMs === null) return Infinity
+    const expiryMs = this.#clock.nowMs() + lockedTokenEndMs - this.#clock.uptimeMs()
+    const times = [expiryMs, this.#loadedAtMs].flatMap((fromMs) =>
+      [OVERDUE_LOCK_MS, STUCK_AFTER_MS].map((afterMs) => fromMs + afterMs - FRESH_MS),
+    )
+    // The two clocks are read one after the other, so the same time may come out a little later.
+    return Math.min(...times.filter((atMs) => atMs > this.#confirmedAtMs + 1_000))
+  }
+
+  /** The device has a new copy of the object. */
+  loaded(): void {
+    this.#loadedAtMs = this.#clock.nowMs()
   }
 
   /** A caller waits for a token or a command, or a peer needs a leader. */
