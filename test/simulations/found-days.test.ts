@@ -3,6 +3,7 @@
 
 import { expect, test } from "vitest"
 
+import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
 
 const DAYS: Readonly<Record<string, string>> = {
@@ -24,8 +25,6 @@ const DAYS: Readonly<Record<string, string>> = {
     "m0 confirms a safe takeover after the other lost power, m1 needs a token, two hours pass",
   "a device that wakes reads the storage before it gives up on a holder":
     "m0 meets a 502, m1 needs a token, all sleep for three months, m0 logs in, m1 comes home",
-  "a holder without a caller resends for a device that can't ask it":
-    "m0 meets a 502, m0 shuts down, m0 comes home, two hours pass, m1 needs a token",
   "a wait goes on when the application takes over from its committer":
     "three computers, no storage, m2 logs out offline and shuts down, m1 goes away, m0 has its token rejected, m0 restarts",
   "a call waits for the election that brings a login from the storage":
@@ -61,4 +60,25 @@ test("an old rejection fails no call while its lock is on the way to a distant p
   const token = await home.getToken(device, { timeoutMs: 60_000 })
 
   expect(token.source).toBe("refresh")
+})
+
+test("a restarted holder without a caller doesn't resend", async () => {
+  const { day } = await DayInProgress.after(["m0 meets a 502", "m0 shuts down", "m0 comes home"])
+  const { posts } = day.home.world.server.counts
+
+  await day.home.runFor(2 * HOUR_MS)
+
+  expect(day.home.world.server.counts.posts).toBe(posts)
+})
+
+test("an idle device doesn't poll the storage for an absent lock holder", async () => {
+  const steps = ["m1 shuts down", "m0 loses power with a new token", "m1 comes home"]
+  const { home } = (await DayInProgress.after(steps)).day
+  const reads = (): number => home.world.storage!.counts.reads
+  const before = reads()
+
+  await home.runFor(24 * HOUR_MS)
+
+  expect(home.devices[1]!.status().cause).toBe("stuck")
+  expect(reads() - before).toBeLessThanOrEqual(4)
 })

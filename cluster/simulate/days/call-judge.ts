@@ -214,6 +214,7 @@ export class CallJudge {
     if (wish.isForced === true || wish.minTtlMs !== undefined) this.refreshRequested()
     if (wish.rejected !== undefined) this.#unwanted.add(wish.rejected)
     const call = this.#begin(device)
+    this.obstacles.called(device)
     const { isBackingOff } = this.obstacles
     return Object.assign(call, {
       failed: (code: string) => {
@@ -338,11 +339,14 @@ export class CallJudge {
   }
 
   /** Rule 5. Call the result if the command succeeds, with what it says about a revocation. */
-  logoutRequested(device: string): (isRevoked: boolean | null) => string | null {
+  logoutRequested(
+    device: string,
+    mayMissToken = false,
+  ): (isRevoked: boolean | null) => string | null {
     const failure = this.#facts.serverFailure()
     // Without a quorum, or while another device has the newest token, it can only name its own.
     const isInformed = this.excuses(device).every((excuse) => excuse === failure)
-    const newest = isInformed ? this.#judge.working() : null
+    const newest = isInformed && !mayMissToken ? this.#judge.working() : null
     const succeeded = this.obstacles.logoutRequested(device)
     return (isRevoked) => {
       succeeded()

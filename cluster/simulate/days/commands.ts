@@ -20,7 +20,6 @@ import type { ServerFailure } from "./server-failures.ts"
 export const TAKEOVER_MS = 300_000
 /** A failed revocation is repeated within this time. */
 const REVOCATION_RETRY_MS = 120_000
-const CONNECT_MS = 1_000
 
 interface Outcome<T> {
   readonly value?: T
@@ -121,11 +120,14 @@ function openLoginPage(day: OrdinaryDay, { name }: Device, shown?: () => void): 
   return page
 }
 
+/** An application that starts in this very moment has no connection yet, and a logout awaits none. */
+function mayMissToken({ around, calls }: OrdinaryDay, { name }: Device): boolean {
+  return !around.hasStorage && calls.obstacles.startsNow(name)
+}
+
 export async function logOut(day: OrdinaryDay, device: Device, revoke: boolean): Promise<void> {
   const { application, name } = device
-  // An application that has started in this very moment isn't connected to its peers yet.
-  if (!day.around.hasStorage) await day.home.runFor(CONNECT_MS)
-  const judgeSuccess = day.calls.logoutRequested(name)
+  const judgeSuccess = day.calls.logoutRequested(name, mayMissToken(day, device))
   const succeeded = day.judge.logoutRequested(name)
   const { value } = await give(day, device, "logout", () => application.session.logout({ revoke }))
   if (value === undefined) return
@@ -139,7 +141,8 @@ export async function revokeDuring(
   device: Device,
   failure: ServerFailure,
 ): Promise<void> {
-  const newest = day.excuses(device).length === 0 ? day.judge.working() : null
+  const isInformed = day.excuses(device).length === 0 && !mayMissToken(day, device)
+  const newest = isInformed ? day.judge.working() : null
   await day.provider.failDuring(failure, () => logOut(day, device, true))
   if (newest === null) return
   const { server } = day.home.world

@@ -67,6 +67,8 @@ export class Obstacles {
   readonly #running = new Map<string, number>()
   /** The devices that have had no response from the server since their machine has booted. */
   readonly #withoutTime = new Set<string>()
+  /** The devices on which no caller has used the login since their application's last exit. */
+  readonly #withoutCaller = new Set<string>()
   #request: Request | null = null
   /** The failures since the last success, and until when each may delay the next attempt. */
   readonly #failures = new Map<ServerFailure, number>()
@@ -97,6 +99,7 @@ export class Obstacles {
       else if (!this.#caughtUpAtMs.has(device)) this.#caughtUpAtMs.set(device, nowMs + waitMs)
       if (facts.isRunning(device)) this.#running.set(device, this.#running.get(device) ?? nowMs)
       else this.#running.delete(device)
+      if (facts.quitAtMs(device) !== null) this.#withoutCaller.add(device)
     }
     if (request !== null && nowMs >= this.#actsAtMs(request.device, request.atMs + COMMIT_MS))
       request.isCommitted = true
@@ -139,6 +142,13 @@ export class Obstacles {
 
   lostPower(device: string): void {
     this.#withoutTime.add(device)
+    this.#withoutCaller.add(device)
+  }
+
+  called(device: string): void {
+    const newest = this.#judge.newest()
+    if (newest === null || this.#facts.mismatch(device, newest) === null)
+      this.#withoutCaller.delete(device)
   }
 
   /** The user has authorized a login, and the server has issued this token. */
@@ -214,6 +224,10 @@ export class Obstacles {
     return hasPause || this.#failedRequests > 0
   }
 
+  startsNow(device: string): boolean {
+    return this.#running.get(device) === this.#facts.nowMs()
+  }
+
   isResentElsewhere(device: string): boolean {
     const request = this.#request
     return request !== null && request.device !== device && this.#isInDoubt(request)
@@ -286,7 +300,13 @@ export class Obstacles {
   #isLeftLoggedOut(device: string): boolean {
     if (this.#facts.hasQuorum(device)) return false
     const login = this.#judge.loginsServed(device).at(-1)
-    return login !== undefined && this.#loggedOutLogins.has(login)
+    if (login === undefined) return false
+    return (
+      this.#loggedOutLogins.has(login) ||
+      this.#logouts.some(
+        (one) => one.ends.includes(login) && this.#facts.areConnected(device, one.device),
+      )
+    )
   }
 
   #byLastRequest(device: string): readonly Excuse[] {
@@ -312,7 +332,10 @@ export class Obstacles {
     const dueMs = Math.max(failedAtMs + FAILED_REQUEST_MS, expiryMs, ...this.#failures.values())
     // After a boot, the holder doesn't know how long ago it has sent.
     const marginMs = this.#withoutTime.has(holder) ? FAILED_REQUEST_MS : COMMIT_MS
-    const resendMs = this.#actsAtMs(holder, dueMs) + (isLost ? STUCK_MS : marginMs)
+    // A holder resends only for a caller, and hears of none on a device that is apart.
+    const isIdle = facts.isRunning(holder) && this.#withoutCaller.has(holder)
+    const actsAtMs = isIdle && isApart ? Infinity : this.#actsAtMs(holder, dueMs)
+    const resendMs = actsAtMs + (isLost ? STUCK_MS : marginMs)
     if (nowMs >= resendMs) return lost
     const wait = resendMs === Infinity ? EXCUSE.HOLDER_AWAY : EXCUSE.IN_DOUBT
     return [...lost, wait, ...stuck, ...this.#failures.keys()]

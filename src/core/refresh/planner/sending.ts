@@ -6,7 +6,6 @@
 
 import { allowsTakeover } from "../../oauth/policy.ts"
 import { withCorrectedIssueDate } from "../issue-date.ts"
-import { isStorageWitness } from "../state/member-id.ts"
 import { lacksRefreshToken } from "../state/members.ts"
 import { NO_LOCK } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
@@ -28,7 +27,7 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   const policy = provider?.settings.replayPolicy ?? null
   const { lastResort, fallback } = options.refreshPolicy
   const heard = isCaughtUp && leader !== null
-  const wanted = needs.isInUse || mayBeWantedElsewhere(parts, view)
+  const wanted = needs.isInUse
   const alone = policy !== null && (policy.type === "idempotent" || !allowsTakeover(provider))
   const mayRetry = alone && fallback !== "never" && isCaughtUp
   const refused = currentPair === null ? null : offline.refusalOf(currentPair.lineage)
@@ -47,12 +46,6 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
     case "wait":
       return output.wakeAt(step.untilMs)
   }
-}
-
-/** A device that shares only a storage witness with the holder can't ask it to resend. */
-function mayBeWantedElsewhere({ options }: PlannerParts, { state }: PlannerView): boolean {
-  if (state.lock?.doubt == null || options.isUnconfigured?.() === true) return false
-  return state.members.some(({ id }) => isStorageWitness(id))
 }
 
 export function planLocalFallback(parts: PlannerParts, view: PlannerView): void {
