@@ -56,6 +56,8 @@ export class StatusChanges {
   readonly #changed: () => void
   readonly #callers = new WaitingCallers()
   readonly #wait: WaitTimer
+  /** Measures the time since the last sleep, which also ends the wait of a caller. */
+  readonly #awake: WaitTimer
   #epoch = 0
   #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
   /** `sinceMs` is on the monotonic clock. */
@@ -71,6 +73,7 @@ export class StatusChanges {
   constructor({ changed, clock, readInput, token }: StatusChangesOptions) {
     this.#clock = clock
     this.#wait = new WaitTimer(clock)
+    this.#awake = new WaitTimer(clock)
     this.#readInput = readInput
     this.#token = token
     this.#changed = changed
@@ -137,7 +140,8 @@ export class StatusChanges {
     const isShown = this.#wait.isRunning && this.#wait.run() >= SILENT_MS
     const waits = isWaiting(view, isShown || !this.#callers.isEmpty)
     if (isNewLogin || !waits) this.#wait.stop()
-    return waits ? Math.max(this.#wait.run(), wallMs - (callerWait?.sinceMs ?? wallMs)) : null
+    const callerMs = Math.min(wallMs - (callerWait?.sinceMs ?? wallMs), this.#awake.run())
+    return waits ? Math.max(this.#wait.run(), callerMs) : null
   }
 
   /**
