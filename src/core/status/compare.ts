@@ -32,10 +32,14 @@ export function isSameStage(
 }
 
 function isSame(a: unknown, b: unknown, name = ""): boolean {
+  if (a === b) return true
   if (hasFields(a) && hasFields(b))
-    return Object.keys({ ...a, ...b }).every((field) => isSame(a[field], b[field], field))
-  if (typeof a !== "number" || typeof b !== "number") return a === b
-  return SIGNS_OF_LIFE.has(name) || (TIMES.has(name) ? Math.abs(a - b) < SAME_TIME_MS : a === b)
+    return (
+      Object.keys(a).every((field) => isSame(a[field], b[field], field)) &&
+      Object.keys(b).every((field) => field in a || b[field] === undefined)
+    )
+  if (typeof a !== "number" || typeof b !== "number") return false
+  return SIGNS_OF_LIFE.has(name) || (TIMES.has(name) && Math.abs(a - b) < SAME_TIME_MS)
 }
 
 function hasFields(value: unknown): value is Readonly<Record<string, unknown>> {
