@@ -22,19 +22,31 @@ function buttons(of: AdviceStatus): string {
   return actions.map(({ type, warning }) => type + (warning ? "!" : "")).join(" ")
 }
 
+const CAUSES = [
+  ...Object.values(OWN_CAUSES).flat(),
+  ...REFUSAL_KINDS.flatMap(codesOf),
+  "refused_place_http_403",
+]
+
 test("every text that advises a login here comes with its button", () => {
-  const causes = [
-    ...Object.values(OWN_CAUSES).flat(),
-    ...REFUSAL_KINDS.flatMap(codesOf),
-    "refused_place_http_403",
-  ]
-  const advised = causes.filter((cause) =>
+  const advised = CAUSES.filter((cause) =>
     /\blog in\b(?! with that tool)/i.test(describeStage(status(cause)).text),
   )
 
   expect(advised).toContain("refused_place_http_403")
   expect(advised.filter((cause) => !buttons(status(cause)).includes("login"))).toEqual([])
 })
+
+test.each(["connecting", "relogin"] as const)(
+  "in the stage %s, a read-only device gets the same buttons to retry and to join, and no other",
+  (stage) => {
+    const members = [{ ...SELF, capability: "owner-only" } as const, DESK]
+    for (const cause of CAUSES) {
+      const usable = buttons(status(cause, { stage })).match(/retry|join/g) ?? []
+      expect([cause, buttons(status(cause, { stage, members }))]).toEqual([cause, usable.join(" ")])
+    }
+  },
+)
 
 test.each<[string, Partial<AdviceStatus>, string]>([
   ["ECONNREFUSED", {}, "retry"],

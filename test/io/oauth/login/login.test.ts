@@ -8,6 +8,9 @@ import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { gzipSync } from "node:zlib"
 import { expect, onTestFinished, test, vi } from "vitest"
+import { SERVER_FAILURES } from "../../../../cluster/simulate/days/server-failures.ts"
+import { outageAnswer } from "../../../../cluster/simulate/world/server.ts"
+import type { QuorateError } from "../../../../src/core/base/errors.ts"
 import { browserLogin } from "../../../../src/io/oauth/login/browser.ts"
 import { type DeviceCode, deviceLogin } from "../../../../src/io/oauth/login/device.ts"
 import {
@@ -40,8 +43,16 @@ const REFUSED = {
   hint: expect.stringMatching(/clientSecret/),
 }
 
-/** A server whose token endpoint gives these responses in turn, the last one for ever. */
-async function server(answers: readonly Answer[], device: object = {}): Promise<LoginServer> {
+/**
+ * A server whose token endpoint gives these responses in turn, the last one for ever.
+ *
+ * @param failing the paths that give them too.
+ */
+async function server(
+  answers: readonly Answer[],
+  device: object = {},
+  failing?: RegExp,
+): Promise<LoginServer> {
   const left = [...answers]
   const next = (): Answer => (left.length > 1 ? left.shift() : left[0]) ?? GATEWAY
   const http = createServer((request, response) => {
@@ -62,7 +73,8 @@ async function server(answers: readonly Answer[], device: object = {}): Promise<
         ...device,
       },
     }
-    const found = documents[request.url ?? ""]
+    const { url = "" } = request
+    const found = failing?.test(url) ? undefined : documents[url]
     const answer: Answer = found === undefined ? next() : { status: 200, body: found }
     const { body, headers, status } = answer
     response.writeHead(status, { "content-type": "application/json", ...headers })
@@ -332,4 +344,38 @@ test.each([
     earlierTokens(at.server.issuer, () => Date.now()),
   )
   await expect(logIn(at)).rejects.toMatchObject({ hint: expect.stringContaining("clock") })
+})
+
+/** The responses that refreshes and revocations meet in the generated days. */
+const FAILURES = SERVER_FAILURES.flatMap(({ faults, name }): (readonly [string, Answer])[] => {
+  if (faults?.outage == null) return []
+  const { body, headers, status } = outageAnswer(faults.outage)
+  return [[name, { body, status, headers: Object.fromEntries(headers) }]]
+})
+
+const isPassing = ({ status }: Answer): boolean => status === 429 || status >= 500
+
+test.for(FAILURES)("each endpoint of a login reports %s, with a fix", async ([, answer]) => {
+  const logins = [
+    ["DISCOVERY_FAILED", () => server([answer], {}, /well-known/)],
+    ["LOGIN_FAILED", () => server([answer], {}, /device/).then(onDevice)],
+    ["LOGIN_FAILED", () => server([answer]).then(inBrowser)],
+  ] as const
+
+  for (const [code, logIn] of logins) {
+    const error = (await logIn().catch((thrown: unknown) => thrown)) as QuorateError
+    expect(error).toMatchObject({
+      code,
+      hint: expect.stringMatching(/\w/),
+      message: expect.not.stringMatching(/undefined|<html|s3cret/),
+      ...(isPassing(answer) && { kind: "retryable" }),
+    })
+  }
+})
+
+test("a device login outlasts each passing failure of a poll", { tags: "long" }, async () => {
+  const passing = FAILURES.filter(([name, answer]) => isPassing(answer) || name === "slow_down")
+  const logins = passing.map(([, answer]) => server([PENDING, answer, TOKENS]).then(onDevice))
+
+  for (const { text } of await Promise.all(logins)) expect(text).toContain("refresh_token")
 })
