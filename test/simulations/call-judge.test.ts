@@ -9,7 +9,7 @@ import {
   SERVER_FAILURES,
   type ServerFailure,
 } from "../../cluster/simulate/days/server-failures.ts"
-import { type Banner, StatusJudge } from "../../cluster/simulate/days/status-judge.ts"
+import { type Banner, flawOf, StatusJudge } from "../../cluster/simulate/days/status-judge.ts"
 import { Judge } from "../../cluster/simulate/story/judge.ts"
 
 const HOUR_MS = 3_600_000
@@ -21,6 +21,7 @@ const READY: Banner = {
   explains: false,
   asks: false,
   offers: [],
+  warnsOf: [],
   nextAttemptAtMs: null,
 }
 const CONNECTING: Banner = { ...READY, stage: "connecting", cause: "no_quorum", isSilent: false }
@@ -239,4 +240,13 @@ test("an attempt must come at the time that the status has predicted", () => {
 
   expect(statuses.predicts(call, ASKING, 0)).toMatch(/^rule 8/)
   expect(statuses.predicts(call, ASKING, 81_000)).toBe(null)
+})
+
+test.each<[Partial<Banner>, Partial<Banner>]>([
+  [{ text: "Ask the provider, or log in again." }, { offers: ["login"] }],
+  [{ text: "Invite it again from another device." }, { offers: ["join"] }],
+  [{ offers: ["recover"] }, { warnsOf: ["recover"] }],
+])("a banner with %j needs %j", (given, needed) => {
+  expect(flawOf({ ...ASKING, ...given })).not.toBe(null)
+  expect(flawOf({ ...ASKING, ...given, ...needed })).toBe(null)
 })

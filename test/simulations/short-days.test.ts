@@ -4,7 +4,6 @@ import { expect, test } from "vitest"
 
 import { needToken } from "../../cluster/simulate/days/callers.ts"
 import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
-import { seededDay } from "../../cluster/simulate/days/seeded-day.ts"
 import { searchesOf } from "../../cluster/simulate/days/short-days.ts"
 import { reportShortDays } from "../../cluster/simulate/short-days-report.ts"
 
@@ -19,12 +18,24 @@ test("every short day keeps the judge's rules", { tags: "long", timeout: 900_000
   const risks = ["recover", "standby-login", "take-over"].map(
     (type) => `risks accepted for ${type}`,
   )
+  // Since 0.9.0, these are keys of a report of `quorate/testing`.
+  const reasons = [
+    "there is no quorum",
+    "the lock holder is off or cut off",
+    "the server failed",
+    "a response was destroyed",
+    "the login has ended",
+  ].map((reason) => `no token because ${reason}`)
   for (const reached of [
     "advice taken",
+    "committers stopped",
+    "kills",
     "predictions tested",
+    "read-only devices",
     "reinstalls",
     "safe takeovers",
     ...risks,
+    ...reasons,
   ])
     expect(totals).toContain(reached)
 })
@@ -79,11 +90,4 @@ test.each([
   const { violation } = await liveDay(["revokes previous", ...steps.split(", ")])
 
   expect(violation).toBeNull()
-})
-
-test.each([
-  ["a catch-up that passes through an old rejection fails no call", 277],
-  ["a read of the storage just before a sleep isn't fresh after it", 317],
-])("%s", { tags: "long" }, async (_, seed) => {
-  expect((await liveDay(seededDay(seed))).violation).toBeNull()
 })

@@ -145,6 +145,10 @@ export class Device {
     this.#processes.applicationEnded()
   }
 
+  askCommitterToEnd(): void {
+    this.#processes.askCommitterToEnd()
+  }
+
   losePower(): void {
     this.#processes.machineStopped()
     this.#application?.clock.stop()

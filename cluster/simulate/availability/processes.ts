@@ -36,6 +36,7 @@ export class Processes {
   /** Null unless the committer is the primary process. */
   #role: CommitterRole | null = null
   #application: "absent" | "waiting" | "served" = "absent"
+  #isEnding = false
   #policy: RefreshPolicy | null = null
 
   constructor(options: ProcessesOptions) {
@@ -66,6 +67,11 @@ export class Processes {
     if (isOwed) void this.#runCommitter()
   }
 
+  /** What SIGTERM and `quorate down` do. */
+  askCommitterToEnd(): void {
+    this.#isEnding = true
+  }
+
   machineStopped(): void {
     this.#application = "absent"
     this.#endCommitter()
@@ -80,6 +86,7 @@ export class Processes {
   async #runCommitter(): Promise<void> {
     const { member, newClock } = this.#options
     const clock = (this.#committer = newClock())
+    this.#isEnding = false
     do await pause(clock, START_MS)
     while (member.carrying)
     await runCommitter({
@@ -87,7 +94,7 @@ export class Processes {
       policy: this.#policy,
       open: async (role) => this.#open(role),
       owes: () => this.#marker.exists,
-      isEnding: () => false,
+      isEnding: () => this.#isEnding,
     })
     this.#committer = null
   }

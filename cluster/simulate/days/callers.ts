@@ -9,6 +9,7 @@ import { WORLD_EPOCH_MS } from "../world/request.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import type { Period } from "./call-judge.ts"
 import { PROMPT_MS } from "./excuses.ts"
+import { mainReasonOf } from "./main-reason.ts"
 import { type OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
 import type { ServerFailure } from "./server-failures.ts"
 
@@ -41,9 +42,13 @@ export async function call(
   if (typeof result === "string") {
     const verdict = judged.failed(result)
     day.count("excused calls")
+    day.count(`no token because ${mainReasonOf(judged.excuses)}`)
     await home.runFor(REPORT_MS)
     day.report(verdict())
     day.report(statuses.failed(name, day.screenOf(device).banner, result))
+    const { cause } = day.screenOf(device).banner
+    if ((cause === "logged_out" || cause === "removed") && day.tokenFileOf(device)?.content)
+      day.report(`rule 4: the token file of ${name} outlasts the login`)
     return null
   }
   const { accessToken, expiresAt, unmet } = result
@@ -54,6 +59,9 @@ export async function call(
   const { accessToken: announced = accessToken, banner, status } = day.screenOf(device)
   if (day.judge.working() !== refreshToken) return result
   day.report(statuses.served(name, banner))
+  const file = day.tokenFileOf(device)
+  if (file !== undefined && file.content !== refreshToken && expiresAtMs > home.nowMs + MINUTE_MS)
+    day.report(`rule 4: the token file of ${name} lacks the token that callers get`)
   const offersLogin = describeStage(status).advice?.code === "grant-scope"
   const missing = day.versions.missingScope(name, refreshToken)
   if (
@@ -138,6 +146,24 @@ export async function waitThrough(
   await needNewToken(day, device, { timeoutMs: outageMs + 2 * PROMPT_MS })
   cancel()
   repair()
+}
+
+/** The user closes the lid on a call that may have failed, and asks again after the wake. */
+export async function askAroundSleep(day: OrdinaryDay, device: Device): Promise<void> {
+  await needNewToken(day, device)
+  await day.around.sleep(device)
+  await day.home.runFor(MINUTE_MS)
+  await day.around.switchOn(device)
+  await needToken(day, device)
+}
+
+/** A rejection that is blamed on the network is worth an attempt in the next one. */
+export async function changeNetwork(day: OrdinaryDay, device: Device): Promise<void> {
+  if (day.excuses(device).every(({ causes }) => causes.test("refused_place_")))
+    day.calls.obstacles.retryRequested()
+  device.application.session.resume()
+  await day.pause()
+  await needToken(day, device)
 }
 
 /** Asks again as soon as the device has no excuse left. */

@@ -4,6 +4,8 @@ import type { Device } from "../availability/device.ts"
 import { HOUR_MS } from "../availability/household.ts"
 import { leaveAsleep, leaveRunning } from "./absences.ts"
 import {
+  askAroundSleep,
+  changeNetwork,
   duringRefresh,
   meetFailure,
   needNewToken,
@@ -21,8 +23,10 @@ import {
   revokeDuring,
   takeOverIfSafe,
 } from "./commands.ts"
+import { killAtEachMoment, quitAndStop } from "./exits.ts"
+import { hostGuest } from "./guests.ts"
 import { acceptRisk, followAdvice, handOver, loseReplaceable, travel } from "./offers.ts"
-import type { OrdinaryDay } from "./ordinary-day.ts"
+import type { OrdinaryDay, StorageSpeed } from "./ordinary-day.ts"
 import { reinstall, restartAs } from "./installations.ts"
 import {
   BAD_GATEWAY,
@@ -30,6 +34,7 @@ import {
   REVOCATION_FAILURES,
   SERVER_FAILURES,
 } from "./server-failures.ts"
+import { bootBeforeNetwork, logInAfterDenial, setStorageSpeed } from "./storage-trouble.ts"
 
 /** The device is switched on first. `other` is the next one of the household. */
 type DeviceAct = (day: OrdinaryDay, device: Device, other: Device) => Promise<unknown>
@@ -106,6 +111,17 @@ const RARE_ACTS: DeviceActs = {
     }),
 }
 
+/** Short stories, most with a rule of their own. */
+const EPISODES: DeviceActs = {
+  "asks before and after a sleep": askAroundSleep,
+  "boots before its network is up": bootBeforeNetwork,
+  "changes the network": changeNetwork,
+  "logs in after a denial by the storage": logInAfterDenial,
+  "quits and stops its committer": quitAndStop,
+  "is killed at each moment of a refresh": killAtEachMoment,
+  "invites and removes a read-only device": hostGuest,
+}
+
 const FAILED_REFRESHES: DeviceActs = Object.fromEntries(
   SERVER_FAILURES.map((failure): [string, DeviceAct] => [
     `meets ${failure.name}`,
@@ -146,13 +162,15 @@ function waitForServer(day: OrdinaryDay, device: Device, outageMs: number): Prom
 type Names<Kind extends string> = Readonly<Record<Kind, readonly string[]>>
 
 /** What a device can do. A step puts its name in front. */
-export const ACTS: Names<"basic" | "further" | "rare" | "refreshes" | "revocations"> = {
-  basic: Object.keys(BASIC_ACTS),
-  further: Object.keys(FURTHER_ACTS),
-  rare: Object.keys(RARE_ACTS),
-  refreshes: Object.keys(FAILED_REFRESHES),
-  revocations: Object.keys(FAILED_REVOCATIONS),
-}
+export const ACTS: Names<"basic" | "further" | "rare" | "episodes" | "refreshes" | "revocations"> =
+  {
+    basic: Object.keys(BASIC_ACTS),
+    further: Object.keys(FURTHER_ACTS),
+    rare: Object.keys(RARE_ACTS),
+    episodes: Object.keys(EPISODES),
+    refreshes: Object.keys(FAILED_REFRESHES),
+    revocations: Object.keys(FAILED_REVOCATIONS),
+  }
 
 export const EVENTS: Names<"basic" | "further"> = {
   basic: Object.keys(BASIC_EVENTS),
@@ -163,10 +181,15 @@ const ALL_ACTS: DeviceActs = {
   ...BASIC_ACTS,
   ...FURTHER_ACTS,
   ...RARE_ACTS,
+  ...EPISODES,
   ...FAILED_REFRESHES,
   ...FAILED_REVOCATIONS,
 }
-const ALL_EVENTS: Events = { ...BASIC_EVENTS, ...FURTHER_EVENTS }
+const ALL_EVENTS: Events = {
+  ...BASIC_EVENTS,
+  ...FURTHER_EVENTS,
+  "the storage slows down": (day) => setStorageSpeed(day, "slow"),
+}
 
 /**
  * Nothing happens if the day is over, or if the step is for a device that the user has removed.
@@ -193,8 +216,10 @@ export async function takeStep(day: OrdinaryDay, step: string): Promise<void> {
 /**
  * The running devices ask for a token as things are, and again when the storage is back and the
  * tokens have expired. Only then are the others switched on. No device moves.
+ *
+ * @param speed that of the storage once it is back.
  */
-export async function endDay(day: OrdinaryDay): Promise<void> {
+export async function endDay(day: OrdinaryDay, speed: StorageSpeed): Promise<void> {
   if (day.isOver) return
   const { around, home } = day
   const running = around.devices.filter(({ isOn }) => isOn)
@@ -208,6 +233,7 @@ export async function endDay(day: OrdinaryDay): Promise<void> {
   day.note?.("-- the day ends")
   for (const device of running) await needToken(day, device)
   await around.setStorage(true)
+  setStorageSpeed(day, speed)
   await home.runFor(2 * HOUR_MS)
   await inTurn(new Set([...running, ...around.devices]))
   if (running.length === around.devices.length) return

@@ -11,7 +11,7 @@ export type Day = readonly string[]
 
 /** The last three are habits of the server. */
 const SETTING =
-  /^(seed \d+|three computers|no storage|one grant|revokes previous|revokes families)$/
+  /^(seed \d+|three computers|no storage|fast storage|one grant|revokes previous|revokes families)$/
 
 export interface Verdict {
   /** The broken rule, with the command that repeats it. Null if there is none. */
@@ -23,6 +23,7 @@ function optionsOf(day: Day): DayOptions {
   return {
     devices: day.includes("three computers") ? 3 : 2,
     hasStorage: !day.includes("no storage"),
+    storageSpeed: day.includes("fast storage") ? "fast" : "slow",
     habits: {
       hasOneGrant: day.includes("one grant"),
       revokesPrevious: day.includes("revokes previous"),
@@ -60,7 +61,7 @@ export class DayInProgress {
   }
 
   async end(): Promise<void> {
-    await endDay(this.day).catch(this.#broke)
+    await endDay(this.day, optionsOf(this.words).storageSpeed).catch(this.#broke)
   }
 
   readonly #broke = (error: unknown): Promise<void> =>

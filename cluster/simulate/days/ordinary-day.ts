@@ -25,12 +25,19 @@ export interface DayOptions {
   readonly devices: 2 | 3
   /** Devices with a storage witness begin apart, and those without one together. */
   readonly hasStorage: boolean
+  readonly storageSpeed: StorageSpeed
   readonly habits: ServerHabits
   readonly seed: number
 }
 
 /** The time between two steps. */
 export const PAUSE_MS = 30_000
+/**
+ * A bucket and a git host. The slow one puts the deadlines to the test, but takes longer to
+ * simulate, because heartbeats go on during each call.
+ */
+export const STORAGE_CALL_MS = { fast: 100, slow: 1_000 } as const
+export type StorageSpeed = keyof typeof STORAGE_CALL_MS
 
 export class OrdinaryDay {
   readonly home: Household
@@ -61,7 +68,7 @@ export class OrdinaryDay {
       update: provider.update,
       started: (device) => this.#started(device),
       lostPower: (device) => this.calls.obstacles.lostPower(device.name),
-      woke: (device) => this.statuses.busy(device.name),
+      woke: (device) => this.statuses.woke(device.name),
     })
     const facts = this.#facts()
     this.calls = hearing.calls = new CallJudge(hearing.judge, facts)
@@ -70,7 +77,8 @@ export class OrdinaryDay {
     for (const device of home.devices) this.#started(device)
   }
 
-  static async begin({ devices, habits, hasStorage, seed }: DayOptions): Promise<OrdinaryDay> {
+  static async begin(options: DayOptions): Promise<OrdinaryDay> {
+    const { devices, habits, hasStorage, seed, storageSpeed } = options
     let day: OrdinaryDay | null = null
     let world: Household["world"]
     const hearing = new Hearing(() => world)
@@ -87,7 +95,7 @@ export class OrdinaryDay {
       invited: devices === 2 ? ["full"] : ["full", "full"],
       hasStorageWitness: hasStorage,
       hasCommitter: true,
-      adapt: (device, options) => provider.adapt(versions.adapt(device, options)),
+      adapt: (device, given) => provider.adapt(versions.adapt(device, given)),
       providerOf: (device) => versions.starts(device),
       seed,
       judge: hearing.judge,
@@ -95,7 +103,9 @@ export class OrdinaryDay {
       prepare: (given) => {
         world = given
         world.server.habits = habits
-        if (world.storage !== null) world.storage.wantsVote = ({ at }) => devices > 2 && at >= 2
+        if (world.storage === null) return
+        world.storage.callMs = STORAGE_CALL_MS[storageSpeed]
+        world.storage.wantsVote = ({ at }) => devices > 2 && at >= 2
       },
     })
     day = new OrdinaryDay(home, hearing, provider, versions)
@@ -141,6 +151,10 @@ export class OrdinaryDay {
     file.keep(device)
   }
 
+  tokenFileOf(device: Device): TokenFile | undefined {
+    return this.#tokenFiles.get(device)
+  }
+
   stopTokenFiles(): void {
     for (const file of this.#tokenFiles.values()) file.stop()
     this.#tokenFiles.clear()
@@ -162,6 +176,10 @@ export class OrdinaryDay {
       this.report(this.statuses.shown(device.name, this.screenOf(device).banner))
       const file = this.#tokenFiles.get(device)
       if (file !== undefined) this.report(this.calls.fileHolds(device.name, file.content))
+      // A removed member has stopped, and follows its cluster no more.
+      if (!this.around.isMember(device)) continue
+      const missed = await this.screenOf(device).missedChange(device, this.home)
+      this.report(missed && `rule 7: no event on ${device.name} shows the new ${missed}`)
     }
   }
 

@@ -1,10 +1,17 @@
 /** What an application knows if it only follows the events of its session. */
 
+import { isDeepStrictEqual } from "node:util"
+
 import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Session } from "../../../src/session/types.ts"
+import type { Device } from "../availability/device.ts"
+import type { Household } from "../availability/household.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"
 import type { Banner } from "./status-judge.ts"
+
+/** The event for a change has come by then. */
+const EVENT_MS = 1_000
 
 export class Screen {
   status: ClusterStatus
@@ -23,6 +30,37 @@ export class Screen {
       changed(this.banner)
     })
   }
+
+  /**
+   * Returns a field that has changed without an event, or null. It asks the coordinator first,
+   * because `session.status()` would make up for the event.
+   */
+  async missedChange(device: Device, home: Household): Promise<string | null> {
+    const shown = this.status
+    const changedField = (status: ClusterStatus): string | null => {
+      const [before, now] = [factsOf(shown), factsOf(status)]
+      return Object.keys(now).find((name) => !isDeepStrictEqual(before[name], now[name])) ?? null
+    }
+    if (changedField(device.status()) === null) return null
+    await home.runFor(EVENT_MS)
+    return this.status === shown ? changedField(device.application.session.status()) : null
+  }
+}
+
+/** The fields that don't change with time alone. */
+function factsOf(status: ClusterStatus): Readonly<Record<string, unknown>> {
+  const { epoch, holder, irreplaceable, leader, quorum, storageWitness, unendedSince } = status
+  return {
+    epoch,
+    holder,
+    irreplaceable,
+    leader,
+    quorum,
+    storageWitness,
+    unendedSince,
+    successors: status.ifClosed?.successors,
+    members: status.members.map(({ connected, id, role, votes }) => [id, connected, role, votes]),
+  }
 }
 
 function bannerOf(status: ClusterStatus): Banner {
@@ -36,6 +74,7 @@ function bannerOf(status: ClusterStatus): Banner {
     explains: detail !== null,
     asks: action !== null || actions.length > 0,
     offers: actions.map(({ type }) => type),
+    warnsOf: actions.filter(({ warning }) => warning).map(({ type }) => type),
     nextAttemptAtMs: nextAttemptAt && nextAttemptAt - WORLD_EPOCH_MS,
   }
 }

@@ -23,14 +23,16 @@ export function seededDay(seed: number): Day {
     const step = drawStep(random, names)
     if (steps.length >= STEPS - FINAL.last || !FINAL.steps.test(step)) steps.push(step)
   }
-  return [`seed ${seed}`, ...household, ...habits, ...steps]
+  const speed = random() < 0.5 ? ["fast storage"] : []
+  return [`seed ${seed}`, ...household, ...speed, ...habits, ...steps]
 }
 
 function drawStep(random: Random, names: readonly string[]): string {
   if (random() < 0.2)
     return pick(random, [...EVENTS.basic, ...EVENTS.further, "the storage is back"])
-  const { basic, further, rare, refreshes, revocations } = ACTS
+  const { basic, episodes, further, rare, refreshes, revocations } = ACTS
   const failures = random() < 0.8 ? refreshes : revocations
-  const acts = pick(random, [basic, basic, further, further, REPAIRS, REPAIRS, rare, failures])
+  const seldom = [...rare, ...episodes]
+  const acts = pick(random, [basic, basic, further, further, REPAIRS, REPAIRS, seldom, failures])
   return `${pick(random, names)} ${pick(random, acts)}`
 }

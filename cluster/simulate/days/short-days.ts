@@ -25,8 +25,11 @@ const split = (text: string): Day => text.split(", ")
 const SEVERAL_GRANTS = "revokes previous"
 const ONE_GRANT = "one grant, revokes families"
 const MOVE = "m0 is updated with another server"
+/** A start is repeated for each day, so it runs with the fast storage. */
+const SLOWER = "the storage slows down"
 /** The shortest search tries these steps only after the first start. */
-const SLOW = /100 s|recovery|an hour|minutes|months|with a scope/
+const SLOW =
+  /100 s|recovery|an hour|minutes|months|with a scope|denial|each moment|read-only|the network/
 
 /** Each start, with the computer that takes the next steps. */
 const STARTS: readonly (readonly [name: string, start: string])[] = [
@@ -51,12 +54,12 @@ const STARTS: readonly (readonly [name: string, start: string])[] = [
 /** From the healthy start, the days have up to `depth` steps. From the others, half as many. */
 export function searchesOf(depth: number): readonly Search[] {
   const search = (start: string, choices: readonly string[], steps = 1): Search => ({
-    start: split(start),
+    start: ["fast storage", ...split(start)],
     choices: choices.map(split),
     depth: steps,
   })
   const allSteps = (name: string): readonly string[] => [
-    ...on([name], [...ACTS.basic, ...ACTS.further]),
+    ...on([name], [...ACTS.basic, ...ACTS.further, ...ACTS.episodes]),
     ...EVENTS.basic,
     ...EVENTS.further,
   ]
@@ -65,17 +68,21 @@ export function searchesOf(depth: number): readonly Search[] {
   return [
     ...STARTS.map(([name, start], at) => {
       const steps = allSteps(name).filter((step) => at === 0 || depth > 2 || !SLOW.test(step))
-      return search(start, steps, Math.ceil(depth / 2))
+      return search(`${start}, ${SLOWER}`, steps)
     }),
     search(
-      SEVERAL_GRANTS,
+      `${SEVERAL_GRANTS}, ${SLOWER}`,
       failing(ACTS.refreshes, "m0 follows the advice, m0 waits for the recovery"),
     ),
     search(
-      `${ONE_GRANT}, two hours pass`,
+      `${ONE_GRANT}, two hours pass, ${SLOWER}`,
       failing(ACTS.refreshes, "m0 quits, m1 waits for the recovery"),
     ),
     search(`${SEVERAL_GRANTS}, m0 logs in`, failing(ACTS.revocations, "m0 logs in")),
+    search(
+      `${SEVERAL_GRANTS}, two hours pass`,
+      failing(["meets a 403", "meets a CDN's challenge", "meets a 429"], "m0 changes the network"),
+    ),
     search(SEVERAL_GRANTS, [...on(["m0", "m1"], ACTS.basic), ...EVENTS.basic], depth),
   ]
 }

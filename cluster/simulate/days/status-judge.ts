@@ -3,8 +3,9 @@
  * uses no code of the product either.
  *
  * 7. While nothing is wrong, the status asks for nothing, and is silent unless a caller has waited
- *    for seconds. A transient problem begins silently, too. After 15 s of a wait, the status names a
- *    true cause and what to do. It reports an ended login, and agrees with the calls.
+ *    for seconds. A transient problem begins silently, too, and again after a sleep. After 10 s of
+ *    a wait there is a banner, and after 15 s it names a true cause and what to do. What its text
+ *    advises, a button offers, with its risk. It reports an ended login, and agrees with the calls.
  * 8. Its predictions come true, and an action that it offers ends the wait. One without a warning
  *    never costs a login that worked. `offers.ts` puts these to the test.
  */
@@ -16,11 +17,21 @@ import type { Facts } from "./obstacles.ts"
 /** A wait is silent for at least this long, and asks for nothing for at least that long. */
 const SILENT_MS = 4_000
 const PATIENT_MS = 10_000
+/** Other devices may be called lost only after this time. */
+const LONG_WAIT_MS = 29_000
 /** The causes against which the user can do nothing. */
 const ONLY_TIME_HELPS = /^(http_(409|429|503|521)|slow_down|earlier_request|refused_early_.*)$/
 const UNDER_WAY = /^(token_pending|slow_answer)$/
 /** A text with a gap. */
 const UNFINISHED = /[{}]|\b(undefined|null|NaN)\b| [ ,.]/
+/** The words with which a text advises an action on this device, and the buttons for it. */
+const ADVISED: readonly (readonly [words: RegExp, buttons: RegExp])[] = [
+  [/\blog in( again)?[.,]/i, /login/],
+  [/\blog in on this device/i, /standby-login/],
+  [/\btake over\b/i, /take-over/],
+  [/\binvite it again/i, /join/],
+]
+const RISKY = /^(standby-login|take-over|remove|recover)$/
 
 /** What an application shows if it follows the `status` events. Times are simulated times. */
 export interface Banner {
@@ -33,6 +44,8 @@ export interface Banner {
   readonly asks: boolean
   /** The types of its actions. */
   readonly offers: readonly string[]
+  /** Those that come with a warning. */
+  readonly warnsOf: readonly string[]
   readonly nextAttemptAtMs: number | null
 }
 
@@ -43,6 +56,7 @@ export class StatusJudge {
   readonly #busySinceMs = new Map<string, number>()
   /** Since when each device hasn't been ready. A further call doesn't start that wait again. */
   readonly #unreadySinceMs = new Map<string, number>()
+  readonly #wokeAtMs = new Map<string, number>()
   readonly #predictions = new WeakMap<Period, { readonly atMs: number; readonly forMs: number }>()
 
   constructor(calls: CallJudge, facts: Facts) {
@@ -54,13 +68,19 @@ export class StatusJudge {
     this.#busySinceMs.set(device, this.#facts.nowMs())
   }
 
+  woke(device: string): void {
+    this.busy(device)
+    this.#wokeAtMs.set(device, this.#facts.nowMs())
+  }
+
   /** Called with each new banner, and after each step. */
   shown(device: string, banner: Banner): string | null {
     const isLoggedOut = this.#calls.excuses(device).includes(LOGGED_OUT)
     const { excuses } = this.#calls.historyOf(device)
     const busyMs = this.#facts.nowMs() - (this.#busySinceMs.get(device) ?? -Infinity)
     const waitedMs = Math.max(busyMs, this.#unreadyMs(device, banner))
-    if (UNFINISHED.test(banner.text)) return `rule 7: ${device} shows "${banner.text}"`
+    const flaw = flawOf(banner)
+    if (flaw !== null) return `rule 7: ${device} shows ${flaw}`
     if (isLoggedOut && banner.cause !== "logged_out")
       return wrong(device, banner, "after its logout")
     if (banner.stage === "relogin") {
@@ -96,10 +116,14 @@ export class StatusJudge {
     const waitedMs = Math.round(nowMs - startMs)
     const when = `${waitedMs} ms into a wait, while ${namesOf(excuses)}`
     const isEarly =
-      (waitedMs < SILENT_MS && !banner.isSilent) || (waitedMs < PATIENT_MS && banner.asks)
-    if (isNew && isEarly && excuses.every(({ isTransient }) => isTransient))
+      (waitedMs < SILENT_MS && !banner.isSilent) ||
+      (waitedMs < PATIENT_MS && banner.asks) ||
+      (waitedMs < LONG_WAIT_MS && banner.offers.includes("recover"))
+    const hasBegun = isNew || this.#wokeAtMs.get(device) === startMs
+    if (hasBegun && isEarly && excuses.every(({ isTransient }) => isTransient))
       return wrong(device, banner, `only ${when}`)
-    if (waitedMs < PROMPT_MS || excusedAtMs < nowMs) return null
+    if (waitedMs < PATIENT_MS || excusedAtMs < nowMs) return null
+    if (waitedMs < PROMPT_MS) return banner.isSilent ? wrong(device, banner, when) : null
     // Once nothing blocks the refresh any more, it is true that the token is on its way.
     const isBlocked = this.#calls
       .excuses(device)
@@ -144,7 +168,12 @@ export class StatusJudge {
   failed(device: string, banner: Banner, code: string): string | null {
     const needsUser = code === "LOGIN_REQUIRED" || code === "NOT_A_MEMBER"
     const isTold = needsUser ? banner.stage === "relogin" : code !== "CLIENT_REFUSED" || banner.asks
-    return isTold ? null : wrong(device, banner, `after a call has failed with ${code}`)
+    const { excuses } = this.#calls.historyOf(device)
+    const cause = banner.cause ?? ""
+    const isTrue = UNDER_WAY.test(cause) || [...excuses].some(({ causes }) => causes.test(cause))
+    return isTold && (isTrue || !banner.asks)
+      ? null
+      : wrong(device, banner, `after a call has failed with ${code}`)
   }
 
   /** Called a moment after a caller has got a token that works. */
@@ -159,6 +188,15 @@ export class StatusJudge {
     if (excuses.some(({ getToken }) => "LOGIN_REQUIRED" in getToken)) return null
     return `rule 7: ${device} asks for a login, while ${namesOf(excuses)}`
   }
+}
+
+/** What is wrong with the banner in any situation, or null. */
+export function flawOf({ offers, text, warnsOf }: Banner): string | null {
+  if (UNFINISHED.test(text)) return `"${text}"`
+  if (ADVISED.some(([words, buttons]) => words.test(text) && !buttons.test(offers.join())))
+    return `"${text}" without its button`
+  const risky = offers.find((type) => RISKY.test(type) && !warnsOf.includes(type))
+  return risky === undefined ? null : `${risky} without a warning`
 }
 
 function wrong(device: string, { asks, cause, isSilent, stage }: Banner, when: string): string {

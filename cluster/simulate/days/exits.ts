@@ -1,0 +1,63 @@
+/** How an application ends, and what its committer then owes the user and the other devices. */
+
+import type { Device } from "../availability/device.ts"
+import { needNewToken } from "./callers.ts"
+import { type OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
+
+/** How long a committer may take to end: if it only waits for a resend, and at most. */
+const END_MS = { idle: 5_000, most: 20_000 }
+
+/** The user quits, and then stops whatever still runs, as `quorate down` does. */
+export async function quitAndStop(day: OrdinaryDay, device: Device): Promise<void> {
+  const { around, home } = day
+  const isWell = day.excuses(device).length === 0 && day.calls.isCalm(device.name)
+  await around.quit(device)
+  await day.pause()
+  const hasQuorum = around.quitAtMs(device) !== null && around.hasStorage
+  if (isWell && hasQuorum && device.isUp)
+    day.report(`rule 5: ${device.name} owes nothing, but leaves a committer behind`)
+  // The committer starts only when the refresh worker has its response.
+  if (device.isUp && !device.member.carrying) {
+    day.count("committers stopped")
+    const isIdle = hasQuorum && home.nowMs > day.provider.attemptAtMs + PAUSE_MS
+    device.askCommitterToEnd()
+    await home.runFor(isIdle ? END_MS.idle : END_MS.most)
+    if (device.isUp) day.report(`rule 5: the committer of ${device.name} doesn't end when told to`)
+  }
+  around.losePowerNow(device)
+}
+
+/**
+ * The application is killed ever later in a refresh, until one ends first. That blocks nobody. Each
+ * call to the storage is a moment of its own.
+ */
+export async function killAtEachMoment(
+  day: OrdinaryDay,
+  device: Device,
+  other: Device,
+): Promise<void> {
+  const { around, home } = day
+  const { server, storage } = home.world
+  if (storage === null || !around.hasStorage || !around.isMember(other)) return
+  await around.switchOn(other)
+  for (let calls = 0.5, isDone = false; !isDone && !day.isOver; calls += 1) {
+    await around.switchOn(device)
+    const rejected = await needNewToken(day, device)
+    await day.pause()
+    if (rejected === null || day.excuses(device).length > 0) return
+    server.rejectAccessTokens()
+    day.calls.refreshRequested()
+    const ended = new AbortController()
+    const call = { isDone: false }
+    const noteEnd = (): void => void (call.isDone = true)
+    device.application.session.getToken({ rejected, signal: ended.signal }).then(noteEnd, noteEnd)
+    await home.runFor(calls * storage.callMs)
+    isDone = call.isDone
+    around.kill(device)
+    ended.abort()
+    day.count("kills")
+    await day.pause()
+    await needNewToken(day, other)
+    await day.pause()
+  }
+}
