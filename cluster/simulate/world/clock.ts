@@ -58,7 +58,7 @@ export function virtualScheduler(): Scheduler {
     if (next === undefined) return false
     popEvent(heap)
     standstill = next.atMs > nowMs ? 0 : standstill + 1
-    invariant(standstill < STANDSTILL_MAX, `time stands still at ${nowMs} ms`)
+    if (standstill >= STANDSTILL_MAX) invariant(false, `time stands still at ${nowMs} ms`)
     nowMs = Math.max(nowMs, next.atMs)
     next.cancelled = true
     pending -= 1
@@ -186,7 +186,7 @@ function busyLoopCheck(scheduler: Scheduler): () => void {
     if (ms === lastMs) return
     count = Math.floor(ms / 1_000) === Math.floor(lastMs / 1_000) ? count + 1 : 1
     lastMs = ms
-    invariant(count <= WAKE_UPS_PER_SECOND_MAX, `a busy loop of timers at ${ms} ms`)
+    if (count > WAKE_UPS_PER_SECOND_MAX) invariant(false, `a busy loop of timers at ${ms} ms`)
   }
 }
 

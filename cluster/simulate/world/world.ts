@@ -113,6 +113,7 @@ const FIRST_WITNESS_AT = 100
 const CODEC_EVERY = 8
 /** How many promises may follow one another after an event, with a margin. */
 const SETTLING_TICKS = 24
+const TICK = Promise.resolve()
 /** If promises still don't settle after this many rounds, there is an endless loop. */
 const SETTLING_ROUNDS_MAX = 1_000
 
@@ -282,8 +283,9 @@ class Simulation implements World, ProfileWorld {
     do {
       this.#stirred = false
       rounds += 1
-      invariant(rounds < SETTLING_ROUNDS_MAX, `promises never settle at ${this.scheduler.nowMs} ms`)
-      for (let tick = 0; tick < SETTLING_TICKS; tick += 1) await Promise.resolve()
+      if (rounds >= SETTLING_ROUNDS_MAX)
+        invariant(false, `promises never settle at ${this.scheduler.nowMs} ms`)
+      for (let tick = 0; tick < SETTLING_TICKS; tick += 1) await TICK
     } while (this.#stirred)
   }
 }
