@@ -51,7 +51,7 @@ const STARTS: readonly (readonly [name: string, start: string])[] = [
   ["m2", `three computers, no storage, ${SEVERAL_GRANTS}, two hours pass, m2 goes away`],
 ]
 
-/** From the healthy start, the days have up to `depth` steps. From the others, half as many. */
+/** From the healthy start, the days have up to `depth` steps. From the others, one. */
 export function searchesOf(depth: number): readonly Search[] {
   const search = (start: string, choices: readonly string[], steps = 1): Search => ({
     start: ["fast storage", ...split(start)],
@@ -65,6 +65,7 @@ export function searchesOf(depth: number): readonly Search[] {
   ]
   const failing = (acts: readonly string[], next: string): readonly string[] =>
     acts.map((act) => `m0 ${act}, ${next}`)
+  const basic = [...on(["m0", "m1"], ACTS.basic), ...EVENTS.basic]
   return [
     ...STARTS.map(([name, start], at) => {
       const steps = allSteps(name).filter((step) => at === 0 || depth > 2 || !SLOW.test(step))
@@ -83,7 +84,10 @@ export function searchesOf(depth: number): readonly Search[] {
       `${SEVERAL_GRANTS}, two hours pass`,
       failing(["meets a 403", "meets a CDN's challenge", "meets a 429"], "m0 changes the network"),
     ),
-    search(SEVERAL_GRANTS, [...on(["m0", "m1"], ACTS.basic), ...EVENTS.basic], depth),
+    search(SEVERAL_GRANTS, basic, depth),
+    // The habits change few paths, so this server gets a step less. No situation shows that m0
+    // leads at first, so the opposite order goes on with the other one of two mirrored days.
+    ...(depth > 2 ? [search(ONE_GRANT, basic.toReversed(), depth - 1)] : []),
   ]
 }
 
