@@ -23,13 +23,14 @@ import {
   revokeDuring,
   takeOverIfSafe,
 } from "./commands.ts"
-import { killAtEachMoment, quitAndStop } from "./exits.ts"
+import { killAtEachMoment, killBeforeCommit, quitAndStop } from "./exits.ts"
 import { hostGuest } from "./guests.ts"
 import { acceptRisk, followAdvice, handOver, loseReplaceable, travel } from "./offers.ts"
 import type { OrdinaryDay, StorageSpeed } from "./ordinary-day.ts"
 import { reinstall, restartAs } from "./installations.ts"
 import {
   BAD_GATEWAY,
+  CONFLICT,
   REFUSED_CONNECTION,
   REVOCATION_FAILURES,
   SERVER_FAILURES,
@@ -119,6 +120,8 @@ const EPISODES: DeviceActs = {
   "logs in after a denial by the storage": logInAfterDenial,
   "quits and stops its committer": quitAndStop,
   "is killed at each moment of a refresh": killAtEachMoment,
+  "is killed before it commits a token": (day, device) => killBeforeCommit(day, device, null),
+  "is killed before it commits a 409": (day, device) => killBeforeCommit(day, device, CONFLICT),
   "invites and removes a read-only device": hostGuest,
 }
 

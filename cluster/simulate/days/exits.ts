@@ -1,11 +1,15 @@
 /** How an application ends, and what its committer then owes the user and the other devices. */
 
+import { StorageError } from "../../../src/core/ports/witness-storage.ts"
 import type { Device } from "../availability/device.ts"
-import { needNewToken } from "./callers.ts"
+import { needNewToken, needToken } from "./callers.ts"
 import { type OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
+import type { ServerFailure } from "./server-failures.ts"
 
 /** How long a committer may take to end: if it only waits for a resend, and at most. */
 const END_MS = { idle: 5_000, most: 20_000 }
+/** A response has reached the disk by then. */
+const RESPONSE_MS = 200
 
 /** The user quits, and then stops whatever still runs, as `quorate down` does. */
 export async function quitAndStop(day: OrdinaryDay, device: Device): Promise<void> {
@@ -37,7 +41,7 @@ export async function killAtEachMoment(
   other: Device,
 ): Promise<void> {
   const { around, home } = day
-  const { server, storage } = home.world
+  const { storage } = home.world
   if (storage === null || !around.hasStorage || !around.isMember(other)) return
   await around.switchOn(other)
   for (let calls = 0.5, isDone = false; !isDone && !day.isOver; calls += 1) {
@@ -45,19 +49,46 @@ export async function killAtEachMoment(
     const rejected = await needNewToken(day, device)
     await day.pause()
     if (rejected === null || day.excuses(device).length > 0) return
-    server.rejectAccessTokens()
-    day.calls.refreshRequested()
-    const ended = new AbortController()
-    const call = { isDone: false }
-    const noteEnd = (): void => void (call.isDone = true)
-    device.application.session.getToken({ rejected, signal: ended.signal }).then(noteEnd, noteEnd)
+    const call = beginRefresh(day, device, rejected)
     await home.runFor(calls * storage.callMs)
-    isDone = call.isDone
+    isDone = call.signal.aborted
     around.kill(device)
-    ended.abort()
+    call.abort()
     day.count("kills")
     await day.pause()
     await needNewToken(day, other)
     await day.pause()
   }
+}
+
+/** The application is killed with a response whose write to the storage gets lost. */
+export async function killBeforeCommit(
+  day: OrdinaryDay,
+  device: Device,
+  failure: ServerFailure | null,
+): Promise<void> {
+  const { around, home, provider } = day
+  const { storage } = home.world
+  const rejected = await needToken(day, device)
+  if (storage === null || rejected === null || day.excuses(device).length > 0) return
+  const lastMs = provider.attemptAtMs
+  provider.fail(failure)
+  const call = beginRefresh(day, device, rejected)
+  await home.runUntil(() => provider.attemptAtMs > lastMs, home.nowMs + PAUSE_MS)
+  storage.refusal = () => new StorageError("unreachable")
+  await home.runFor(RESPONSE_MS)
+  storage.refusal = () => null
+  provider.fail(null)
+  around.kill(device)
+  call.abort()
+}
+
+/** @returns the call's controller, which is aborted when the call has ended. */
+function beginRefresh(day: OrdinaryDay, device: Device, rejected: string): AbortController {
+  const call = new AbortController()
+  const end = (): void => call.abort()
+  day.home.world.server.rejectAccessTokens()
+  day.calls.refreshRequested()
+  device.application.session.getToken({ rejected, signal: call.signal }).then(end, end)
+  return call
 }

@@ -18,7 +18,9 @@ export async function hostGuest(day: OrdinaryDay, host: Device): Promise<void> {
   await day.endWith(async () => {
     const guest = await home.invite(host, "owner-only")
     let flaw: string | null = null
-    const screen = new Screen(guest.application.session, (banner) => (flaw ??= flawOf(banner)))
+    const watch = (): Screen =>
+      new Screen(guest.application.session, (banner) => (flaw ??= flawOf(banner)))
+    watch()
     const ask = (): Promise<string> =>
       home
         .getToken(guest, { rejected, timeoutMs: PROMPT_MS })
@@ -26,7 +28,12 @@ export async function hostGuest(day: OrdinaryDay, host: Device): Promise<void> {
     await home.runFor(PAUSE_MS)
     const invited = await ask()
     if (invited !== "a token") return `rule 4: a read-only device gets ${invited}`
+    // It then hears of its removal only from the host, and its own log still lists it.
+    guest.losePower()
     await home.finish(host.application.session.removeMember(guest.member.id))
+    await home.runFor(PAUSE_MS)
+    await home.finish(guest.start())
+    const screen = watch()
     await home.runFor(PAUSE_MS)
     const removed = await ask()
     if (removed !== "NOT_A_MEMBER") return `rule 5: a removed read-only device gets ${removed}`

@@ -60,6 +60,7 @@ export const REFUSED_CONNECTION: ServerFailure = {
   isTransient: true,
 }
 
+export const CONFLICT: ServerFailure = passing("a 409", responds({ status: 409 }), /^http_409$/)
 export const BAD_GATEWAY: ServerFailure = doubtful("a 502", responds({ status: 502 }))
 
 export const SERVER_FAILURES: readonly ServerFailure[] = [
@@ -70,7 +71,7 @@ export const SERVER_FAILURES: readonly ServerFailure[] = [
     getToken: FAILS,
   },
   passing("a 404", responds({ status: 404, body: "" }), /^http_404$/),
-  passing("a 409", responds({ status: 409 }), /^http_409$/),
+  CONFLICT,
   passing("a 429", responds({ status: 429, retryAfterSeconds: 300 }), /^http_429$/, 300_000),
   passing("a 503 with Retry-After", responds({ status: 503, retryAfterSeconds: 20 }), /^http_503$/),
   passing("a 521", responds({ status: 521 }), /^http_521$/),

@@ -29,7 +29,7 @@ const MOVE = "m0 is updated with another server"
 const SLOWER = "the storage slows down"
 /** The shortest search tries these steps only after the first start. */
 const SLOW =
-  /100 s|recovery|an hour|minutes|months|with a scope|denial|each moment|read-only|the network/
+  /100 s|recovery|an hour|minutes|months|with a scope|denial|each moment|commits|read-only|the network/
 
 /** Each start, with the computer that takes the next steps. */
 const STARTS: readonly (readonly [name: string, start: string])[] = [
