@@ -79,6 +79,10 @@ test.each([
     "three computers, no storage, m0 logs out, m2 sleeps, m1 logs in, m2 needs a token",
   ],
   [
+    "the request for a login returns to the screen after a gap in the quorum",
+    "fast storage, two hours pass, m0 meets a 502, the storage slows down, m0 leaves, m0 shuts down",
+  ],
+  [
     "a logout stays on the screen when the leader quits",
     "three computers, no storage, m0 logs out offline and shuts down, m0 needs a token, m1 quits",
   ],

@@ -15,6 +15,11 @@ import { UserStatus } from "./user-status.ts"
  * refresh may be such a change, and a look after each one would delay the token.
  */
 const LOOK_AFTER_MS = 50
+/**
+ * A member reports a lasting `relogin` within half of this time, in ms. It doesn't repeat that if
+ * another part has reported a passing stage since.
+ */
+const UNREPORTED_MS = 500
 
 interface StatusSource {
   readonly clock: Clock
@@ -30,6 +35,8 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #announced: ClusterStatus | null = null
   /** The status in the coordinator's last event. */
   #reported: ClusterStatus | null = null
+  /** From when a `relogin` that no event has reported is announced. Null if there is none. */
+  #lastingAtMs: number | null = null
   /** False until subscribers have had an event. They may wait for the first stage. */
   #hasAnnounced = false
   #nextLook: { readonly atMs: number; readonly cancel: () => void } | null = null
@@ -105,13 +112,14 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #look(): void {
     this.#nextLook = null
     const status = this.#read()
-    // A member that catches up may pass through an old logout. It announces one that lasts.
-    if (
+    const nowMs = this.#source.clock.nowMs()
+    // A member that catches up may pass through an old logout.
+    const isUnreported =
       status.stage === "relogin" &&
       this.#reported?.stage !== "relogin" &&
       !isSameStage(this.#announced, status)
-    )
-      return
+    this.#lastingAtMs = isUnreported ? (this.#lastingAtMs ?? nowMs + UNREPORTED_MS) : null
+    if (nowMs < (this.#lastingAtMs ?? nowMs)) return this.#lookIn(LOOK_AFTER_MS)
     // A caller may have read a status that has passed before it was announced.
     const isShown = !isStatusNews(this.#snapshot?.read ?? status, status)
     if (!isShown || isStatusNews(this.#announced, status)) this.#announce(status)
@@ -121,6 +129,7 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #announce(status: ClusterStatus): void {
     this.#announced = status
     this.#hasAnnounced = true
+    this.#lastingAtMs = null
     this.#lookLater(status)
     this.emit(this.#snapshotOf(status))
   }
