@@ -119,7 +119,9 @@ export class StatusJudge {
       (waitedMs < SILENT_MS && !banner.isSilent) ||
       (waitedMs < PATIENT_MS && banner.asks) ||
       (waitedMs < LONG_WAIT_MS && banner.offers.includes("recover"))
-    const hasBegun = isNew || this.#wokeAtMs.get(device) === startMs
+    // What a device knew for certain before its sleep, it says until an attempt shows otherwise.
+    const wasTransient = [...this.#calls.historyOf(device).excuses].every((one) => one.isTransient)
+    const hasBegun = isNew || (wasTransient && this.#wokeAtMs.get(device) === startMs)
     if (hasBegun && isEarly && excuses.every(({ isTransient }) => isTransient))
       return wrong(device, banner, `only ${when}`)
     if (waitedMs < PATIENT_MS || excusedAtMs < nowMs) return null
