@@ -310,7 +310,7 @@ export class StatusReport {
     const inUse = this.#stateInUse()
     if (inUse.epoch === 0 && localLogout.endedEpoch === 0) return null
     // A leader has announced entries that may include a new login.
-    if (this.#hasQuorum() && !replicatedLog.parts.backlog.isEmpty) return null
+    if (replicatedLog.hasQuorum && !replicatedLog.parts.backlog.isEmpty) return null
     const written = this.#writtenState()
     if (written === null || written.epoch === 0) return null
     if (written.pair === null || localLogout.verdict(written) !== "serve")

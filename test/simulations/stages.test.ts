@@ -145,3 +145,55 @@ test("a rejected login is still reported after a restart without a quorum", asyn
   await expect(call).rejects.toMatchObject({ code: "LOGIN_REQUIRED", statusCause: "invalid_grant" })
   expect(bannerOf(last).button).toBe("standby-login")
 })
+
+test.each(["forced", "rejected"])("the wait for a %s token has the same phases", async (kind) => {
+  const apart = await Apart.paired()
+  const { home, laptop } = apart
+  await apart.open(laptop)
+  const { accessToken: rejected } = await home.getToken(laptop)
+  home.world.setRoute({ refused: 1 })
+  const shown = watch(home, laptop)
+
+  await expect(
+    home.getToken(laptop, kind === "forced" ? { mode: "force" } : { rejected }),
+  ).rejects.toMatchObject({ code: "TIMEOUT" })
+
+  expect(shown).toEqual(["5 s: Connecting...", "14 s: Connecting... Check the network. [retry]"])
+})
+
+test.each([
+  [3_000, []],
+  [8_000, ["5 s: Connecting...", "8 s: nothing"]],
+])("a forced refresh that gives up after %i ms leaves no banner", async (timeoutMs, expected) => {
+  const apart = await Apart.paired()
+  const { home, laptop } = apart
+  await apart.open(laptop)
+  home.world.setRoute({ refused: 1 })
+  const shown = watch(home, laptop)
+
+  await home.getToken(laptop, { mode: "force", timeoutMs }).catch(() => {})
+  await home.runFor(30_000)
+
+  expect(shown).toEqual(expected)
+})
+
+test("a device that has missed a logout and a new login isn't told to log in", async () => {
+  const apart = await Apart.paired({ count: 3, optsIn: true })
+  const { desk, home, laptop, storage } = apart
+  const third = home.devices[2]!
+  await apart.open(desk)
+  await home.finish(desk.application.session.logout())
+  await home.runFor(5_000)
+  apart.off(desk)
+  await apart.open(laptop)
+  await home.logIn(laptop)
+  apart.off(laptop)
+  storage.callMs = 500
+  await apart.on(third)
+  const shown = watch(home, third)
+
+  const { accessToken: rejected } = await home.getToken(third)
+  await home.getToken(third, { rejected })
+
+  expect(shown).toEqual([])
+})

@@ -8,6 +8,7 @@ import { Announcer } from "../../core/base/announcer.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
 import { isSameStage, isStatusNews } from "../../core/status/compare.ts"
+import { OpenCalls } from "./open-calls.ts"
 import { UserStatus } from "./user-status.ts"
 
 /**
@@ -42,11 +43,13 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #nextLook: { readonly atMs: number; readonly cancel: () => void } | null = null
   #unwatch: (() => void) | undefined
   readonly #forUser: UserStatus | null
+  readonly #calls: OpenCalls
   #isClosed = false
 
   constructor(source: StatusSource) {
     super()
     this.#source = source
+    this.#calls = new OpenCalls(source.clock)
     this.#forUser = source.explainsAtOnce === true ? null : new UserStatus(source.clock)
   }
 
@@ -85,13 +88,25 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     else this.#lookLater(status)
   }
 
+  /** Counts the time until `call` settles as a wait for a token. */
+  async during<T>(call: Promise<T>): Promise<T> {
+    const end = this.#calls.add()
+    this.#lookAfterSilence()
+    try {
+      return await call
+    } finally {
+      end()
+      this.#lookIn(LOOK_AFTER_MS)
+    }
+  }
+
   close(): void {
     this.#isClosed = true
     this.#stop()
   }
 
   #read(status: ClusterStatus = this.#source.coordinator.status()): ClusterStatus {
-    return this.#forUser?.of(status) ?? status
+    return this.#forUser === null ? status : this.#calls.shownIn(this.#forUser.of(status))
   }
 
   #stop(): void {
@@ -140,6 +155,12 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     const carriesOnMs = (ifClosed?.from ?? 0) - clock.wallMs()
     if (carriesOnMs > 0) this.#lookIn(carriesOnMs + 1)
     this.#lookIn((this.#forUser?.changesAtMs ?? Infinity) - clock.nowMs() + 1)
+    this.#lookAfterSilence()
+  }
+
+  #lookAfterSilence(): void {
+    const { silentForMs } = this.#calls
+    if (silentForMs > 0) this.#lookIn(silentForMs + 1)
   }
 
   #snapshotOf(status: ClusterStatus): ClusterStatus {

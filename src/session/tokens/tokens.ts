@@ -170,7 +170,7 @@ export class TokenSession {
     try {
       const call = { ...options, target, timeoutMs }
       const renewal = new TokenRenewal(this.#feed, this.#parts, call)
-      return this.#handOut(await keepAliveDuring(renewal.run()), call)
+      return this.#handOut(await keepAliveDuring(this.#status.during(renewal.run())), call)
     } catch (error) {
       if (isConfirmed || !isQuorateError(error) || error.code !== "LOGIN_REQUIRED") throw error
       // A member that has just started may report that from its own log.
