@@ -2,6 +2,6 @@
 
 export type { Circumstances, Precaution, Step } from "../core/status/advice-types.ts"
 export { advise, advisesStandbyLogin, afterWaiting } from "../core/status/advice.ts"
-export { isThirdDevice, mayGetVote, whenAlone } from "../core/status/alone.ts"
+export { hasVotingStorage, isThirdDevice, mayGetVote, whenAlone } from "../core/status/alone.ts"
 export { describePrecaution, voteWarningOf } from "../core/status/describe.ts"
 export { describeStorageProblem } from "../core/status/storage-texts.ts"

@@ -43,7 +43,7 @@ import { membersWithUnknownInviter, removeInvited } from "./devices/remove-invit
 import { setupResult } from "./devices/setup-result.ts"
 import { SharedCalls } from "./shared-calls.ts"
 import type { StandbySwitch } from "./standby/coordinator.ts"
-import { loginRequired, loginNotCommitted } from "./tokens/token-errors.ts"
+import { loginRequired, loginNotCommitted, withQuorumProblem } from "./tokens/token-errors.ts"
 import { TokenSession, type TokenSessionParts } from "./tokens/tokens.ts"
 import { publicToken } from "./tokens/token-types.ts"
 import { applicationView } from "./tokens/application-view.ts"
@@ -517,7 +517,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     argument: CommandArgument<C>,
   ): Promise<CommandReturnValue<C>> {
     this.alive()
-    return keepAliveDuring(this.#parts.coordinator.run(command, argument))
+    const { coordinator } = this.#parts
+    return keepAliveDuring(coordinator.run(command, argument)).catch((error: unknown) => {
+      throw withQuorumProblem(error, () => coordinator.status())
+    })
   }
 
   /** The other members ignore a removed device, so nothing that it starts could succeed. */

@@ -4,8 +4,14 @@ import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
+import { describeError } from "../../src/core/status/describe-error.ts"
+import { stageTexts } from "../../src/core/status/texts.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import { loginNotCommitted, timedOut } from "../../src/session/tokens/token-errors.ts"
+import {
+  loginNotCommitted,
+  quorumNotFound,
+  timedOut,
+} from "../../src/session/tokens/token-errors.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
 
 const VOTER = { role: "voter", capability: "full", generation: 1, lastSeen: 1 } as const
@@ -58,4 +64,31 @@ test("a timeout and a failed login quote the storage, and suggest no standby log
     expect(hint).toContain("the storage denies access (key expired)")
     expect(hint).not.toContain("standby")
   }
+})
+
+test.each(["en", "zh-Hans"])(
+  "an error and its copy say what the banner says, in %s",
+  (language) => {
+    const texts = stageTexts(language)
+    const banner = describeStage(WITHOUT_STORAGE, texts)
+
+    for (const error of [timedOut(WITHOUT_STORAGE), quorumNotFound(WITHOUT_STORAGE)]) {
+      expect(describeError(error, texts)).toEqual(banner)
+      expect(describeError(structuredClone(error), texts)).toEqual(banner)
+    }
+    expect(describeError(loginNotCommitted(WITHOUT_STORAGE), texts).text).toBe(banner.text)
+  },
+)
+
+test.each(["en", "zh-Hans"])("the error of a device without a vote says so, in %s", (language) => {
+  const texts = stageTexts(language)
+  const members: ClusterStatus["members"] = [
+    ...WITHOUT_STORAGE.members.map((one) => ({ ...one, connected: false, self: false })),
+    { ...VOTER, id: "c", name: "third", role: "learner", connected: true, self: true },
+  ]
+  const status = { ...WITHOUT_STORAGE, members, storageWitness: "ok" }
+
+  expect(describeError(timedOut(status), texts).text).toBe(
+    describeStage(status, texts).text.replace(`desk${texts.or}laptop`, texts.votingDevice),
+  )
 })

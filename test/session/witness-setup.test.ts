@@ -3,6 +3,7 @@
 import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
+import { describeError } from "../../src/core/status/describe-error.ts"
 import type { ClusterStatus } from "../../src/session/types.ts"
 import {
   areVotesComing,
@@ -72,4 +73,24 @@ test("a pairing waits for a new witness's first object, but not for a storage th
   )
 
   expect(waits).toEqual([true, true, false, false])
+})
+
+test("a request for a vote that reaches no voter says that it still takes effect", async () => {
+  const two = statusWith("voter")
+  const away = two.members.map((one) => ({
+    ...one,
+    connected: one.name === "storage",
+    self: false,
+  }))
+  const third = { ...two.members[0]!, id: "third", name: "third", role: "learner" } as const
+  const status = { ...two, members: [...away, third] }
+  const { signal } = new AbortController()
+
+  const asked = waitForWitness({ status: () => status }, status, signal, {
+    vote: true,
+    withinMs: 0,
+  })
+
+  await expect(asked).rejects.toMatchObject({ code: "NO_QUORUM", problem: "vote_pending" })
+  expect((await asked.catch(describeError))?.text).toContain("gets its vote when it next meets")
 })

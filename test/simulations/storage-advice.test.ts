@@ -5,6 +5,7 @@ import { expect, test } from "vitest"
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
+import { describeError } from "../../src/core/status/describe-error.ts"
 import { Apart } from "./storage-household.ts"
 
 test("an outage of the storage is named, and no standby login is offered", async () => {
@@ -122,4 +123,67 @@ test("a device that joins while a voter is off is told to meet it", async () => 
 
   expect(advise(third.status()).precautions.map(({ type }) => type)).toEqual(["stay-near"])
   expect(third.status().ifClosed?.successors).toContain(desk.member.id)
+})
+
+/** Collects the advice that the device's events show. */
+function watchAdvice({ application }: Apart["desk"]): ReadonlySet<string | undefined> {
+  const texts = new Set<string | undefined>()
+  application.session.subscribe((event) => {
+    if (event.type === "status") texts.add(describeStage(event.status).advice?.text)
+  })
+  return texts
+}
+
+test("a first setup reports no problem while it writes the first object", async () => {
+  const apart = await Apart.paired({ isConfigured: false })
+  const { desk, home, storage } = apart
+  storage.isConfigured = () => true
+  storage.callMs = 500
+  await apart.on(desk)
+  const shown = watchAdvice(desk)
+
+  await home.runFor(30_000)
+
+  expect(storage.object).not.toBeNull()
+  expect([...shown].join()).not.toContain("can't use")
+})
+
+test("while a third device gets its vote, no device is told that the setup is missing", async () => {
+  const apart = await Apart.paired({ count: 3 })
+  const { desk, home, laptop, storage } = apart
+  const third = home.devices[2]!
+  await apart.meet()
+  apart.off(third)
+  storage.wantsVote = (member) => member === third.member
+  storage.callMs = 500
+  await apart.on(third)
+  const shown = [desk, laptop, third].map(watchAdvice)
+
+  await home.runFor(60_000)
+
+  const texts = shown.flatMap((one) => [...one]).join()
+  expect(texts).toContain("The votes are being changed")
+  expect(texts).not.toMatch(/URL|isn't set up/)
+})
+
+test("a device that was removed while off is told so as a guess, and can join after a meeting", async () => {
+  const apart = await Apart.paired({ count: 3, optsIn: true })
+  const { desk, home } = apart
+  const third = home.devices[2]!
+  await apart.open(desk)
+  await home.finish(desk.application.session.removeMember(third.member.id))
+  await apart.visits(desk)
+
+  await home.runFor(2 * HOUR_MS)
+  await apart.on(third)
+  const timeout = await home.getToken(third).catch(describeError)
+  const { actions, text } = describeStage(third.status())
+  const leave = await home.finish(third.application.session.leave().catch(describeError))
+
+  expect(text).toMatch(/witness: this device may have been removed.*Open your other devices/)
+  expect([timeout, leave]).toMatchObject([{ text }, { text }])
+  // A join would fail, because this profile may still be needed.
+  expect(actions).toEqual([])
+  await apart.meet()
+  expect(describeStage(third.status()).actions).toMatchObject([{ type: "join" }])
 })

@@ -102,8 +102,8 @@ export class QuorateError extends Error {
   /** Why no token was available, as in `status().cause`: for example, `no_quorum`. */
   declare readonly statusCause?: string
   /**
-   * What went wrong in a setup call, where `code` covers several cases. For example `has_login`, or
-   * a value of `status().storageWitness` such as `not_found`.
+   * What went wrong, where `code` covers several cases. For example `has_login`, `no_vote`, or a
+   * value of `status().storageWitness` such as `not_found`.
    */
   declare readonly problem?: string
   /** The API's 401 response, if `session.fetch` could not get a new token after it. */

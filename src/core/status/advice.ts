@@ -80,6 +80,14 @@ export function afterWaiting<T extends AdviceStatus>(status: T): T {
   return { ...status, stage: "connecting", cause, waitLength: undefined }
 }
 
+/** Returns the `problem` of an error: why the storage witness doesn't give this device a quorum. */
+export function quorumProblemOf(status: AdviceStatus): string | undefined {
+  const { precautions, reason, storageProblem } = advise(status)
+  if (reason !== "no_quorum") return undefined
+  const lacksVote = precautions.some(({ type }) => type === "stay-near")
+  return storageProblem ?? (lacksVote ? "no_vote" : undefined)
+}
+
 /** Returns whether a standby login is advised: to get a token now, or to be prepared. */
 export function advisesStandbyLogin({ precautions, steps }: Advice): {
   readonly now: boolean

@@ -65,6 +65,11 @@ export function hasVotingStorage({ members }: Pick<AdviceStatus, "members">): bo
   return (storage.votes ?? 1) === devices.length - 1
 }
 
+/** True between the steps in which a device gets or loses its vote beside the storage witness. */
+export function isChangingVotes(status: Pick<AdviceStatus, "members">): boolean {
+  return status.members.some((one) => isStorage(one) && isVoter(one)) && !hasVotingStorage(status)
+}
+
 /** True if the storage witness serves other devices, but not this one. */
 export function isThirdDevice(status: Pick<AdviceStatus, "members">): boolean {
   return hasVotingStorage(status) && status.members.some((one) => one.self && !isVoter(one))
@@ -139,7 +144,7 @@ function precautionsWithStorage(
   const strangers = voters.filter(
     ({ connected, lastSeen }) => !connected && (isInviting || lastSeen === null),
   )
-  const leaders = peers.filter(({ id }) => id === status.leader)
+  const leaders = isChangingVotes(status) ? [] : peers.filter(({ id }) => id === status.leader)
   const candidates: readonly (readonly [applies: boolean, Precaution])[] = [
     [problem !== null, { type: "fix-storage", problem: problem ?? "" }],
     [isInviting, { type: "prepare-newcomer", devices: [] }],

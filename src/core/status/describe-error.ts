@@ -68,7 +68,7 @@ const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
   INTERNAL: "defect",
 }
 
-/** The values of `problem` that have a sentence of their own. The others are of a storage. */
+/** The values of `problem` that have a sentence of their own. The others concern the storage. */
 const SETUP_PROBLEMS: readonly Reason[] = [
   "has_login",
   "has_own_login",
@@ -105,11 +105,18 @@ export function describeError(error: unknown, own: OwnTexts = {}): StageDescript
   const status = known && (statusBehind(known) ?? statusWithSameRemedy(known))
   const actions = status === null ? [] : describeStage(status, own).actions
   const description = { ...describePageError(error, own), actions }
-  const { problem } = known ?? {}
+  const { code = "", problem } = known ?? {}
   const texts = stageTexts("en", own)
+  if (problem === "vote_pending")
+    return { ...description, detail: null, action: texts.votePending, text: texts.votePending }
+  if (problem === "no_vote") {
+    const action = texts.precautions["stay-near"].replaceAll("{device}", texts.votingDevice)
+    return { ...description, action, text: textOf({ ...description, action }, texts) }
+  }
   if (problem === undefined || !Object.hasOwn(texts.storageProblems, problem)) return description
   const failure = describeStorageFailure(problem, texts)
-  return { ...description, ...failure, text: textOf(failure, texts) }
+  const title = ERRORS_WHILE_WAITING.has(code) ? texts.titles.storage : description.title
+  return { ...description, ...failure, title, text: textOf(failure, texts) }
 }
 
 function statusBehind({ code, kind, statusCause: cause }: ErrorFacts): StageStatus | null {

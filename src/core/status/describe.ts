@@ -15,7 +15,7 @@ import {
   standbyWarningOf,
   voteWarningOf,
 } from "./describe-actions.ts"
-import { mayGetVote } from "./alone.ts"
+import { isChangingVotes, mayGetVote } from "./alone.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
 import {
   type AllStageTexts,
@@ -297,7 +297,8 @@ export function describePrecaution(
     return `${detail}${texts.fullStop}${storageAction(precaution.problem, texts)}`
   }
   const { devices, type } = precaution
-  const key = type === "finish-setup" && devices.length === 0 ? "finish-setup-here" : type
+  const here = isChangingVotes(status) ? "finish-votes" : "finish-setup-here"
+  const key = type === "finish-setup" && devices.length === 0 ? here : type
   const limit = type === "stay-near" && !mayGetVote(status) ? ` ${texts.noVoteLeft}` : ""
   return fill(texts.precautions[key] + limit, {
     device: devices.join(type === "meet" || type === "remove-replaced" ? texts.and : texts.or),

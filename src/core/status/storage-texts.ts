@@ -83,8 +83,8 @@ export const STORAGE_EN: StorageTexts = {
   ],
   rolled_back: ["the storage was restored to an earlier state", "connect the devices once"],
   unreadable: [
-    "its object is damaged, or wasn't written for this device by a member that it knows",
-    "connect the devices once, and check that this device is still a member",
+    "this device may have been removed while it was off. Otherwise the object is from a device that it hasn't met, or is damaged",
+    "open your other devices in the same network. This one then continues, or learns of its removal and can join again",
   ],
   outdated: [
     "its object claims to be from a newer version of quorate",
@@ -135,8 +135,8 @@ export const STORAGE_ZH: StorageTexts = {
   ],
   rolled_back: ["存储已被恢复到较早的状态", "请让设备互相连接一次"],
   unreadable: [
-    "它的对象已损坏，或不是由已知成员为此设备写入的",
-    "请让设备互相连接一次，并确认此设备仍是成员",
+    "此设备可能在关机期间已被移除。否则，该对象来自它尚未连接过的设备，或已损坏",
+    "请在同一网络中打开其他设备。之后此设备会继续工作，或得知已被移除并可重新加入",
   ],
   outdated: [
     "它的对象声称来自较新版本的 quorate",
@@ -148,7 +148,7 @@ export const STORAGE_ZH: StorageTexts = {
 
 const WARNINGS: Readonly<Record<StorageWarning, readonly [cause: string, fix: string]>> = {
   local_path: [
-    "the storage witness is a path, which is safe only if both devices reach the same files, as on a network drive",
+    "the storage witness is a path, which is safe only if all devices reach the same files, as on a network drive",
     "never copy or synchronize that folder: a late copy can cost the login",
   ],
   synced_folder: [

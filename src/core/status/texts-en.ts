@@ -249,6 +249,7 @@ export const EN_SETUP = {
       "The storage witness isn't set up yet. {device} needs its URL too, and has to stay on until the setup is done.",
     "finish-setup-here":
       "The storage witness isn't set up yet. This device has to stay on until the setup is done.",
+    "finish-votes": "The votes are being changed. Keep this device on until that is done.",
     meet: "{device} may get no more tokens until it has met the new device. Have both on at the same time, in the same network.",
     "remove-replaced":
       "If the new device replaces {device}, as after a reinstall, remove {device} while another device is on. Otherwise have them on at the same time once.",
@@ -273,7 +274,7 @@ export const EN_SETUP = {
     vote: "Let this device vote",
   },
   warnings: {
-    vote: "While the storage is unavailable, a refresh then needs all voting devices. If the storage is lost, they all have to meet, or you have to recover the login. A storage that was restored from a backup, which can cost the login, is noticed less often. Versions of quorate before 0.10.0 are locked out on every device.",
+    vote: "The vote takes effect once a device that already votes is on and connected. While the storage is unavailable, a refresh then needs all voting devices. If the storage is lost, they all have to meet, or you have to recover the login. A storage that was restored from a backup, which can cost the login, is noticed less often. Versions of quorate before 0.10.0 are locked out on every device.",
     "take-over":
       "If the login was refreshed in the meantime, this logs all your devices out, and you have to log in again.",
     remove: "A removed device gets no more tokens until it is invited again.",
@@ -282,6 +283,9 @@ export const EN_SETUP = {
   },
   notUpdated: "Not known to be updated: {device}.",
   noVoteLeft: "At most seven devices can vote, so remove one of them first.",
+  votingDevice: "a device that votes",
+  votePending:
+    "This device gets its vote when it next meets a device that votes. Have both on at the same time; you needn't ask again.",
   nextAttempt: "The next attempt is at {time}.",
   loginNeedsQuorum: "Another of your devices has to be on for that.",
 }

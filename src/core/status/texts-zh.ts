@@ -220,6 +220,7 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
     "finish-setup":
       "存储见证节点尚未设置完成。{device} 也需要它的 URL，并且在设置完成前必须保持开机。",
     "finish-setup-here": "存储见证节点尚未设置完成。此设备在设置完成前必须保持开机。",
+    "finish-votes": "正在调整投票权。完成前请让此设备保持开机。",
     meet: "{device} 必须与新设备连接一次，否则可能再也得不到令牌。请让两者在同一网络中同时开机。",
     "remove-replaced":
       "如果新设备取代了 {device}（例如重新安装之后），请在另一台设备开机时移除 {device}。否则请让它们同时开机一次。",
@@ -241,7 +242,7 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
     retry: "立即重试",
   },
   warnings: {
-    vote: "此后，存储不可用时，刷新需要所有投票设备。如果存储丢失，它们必须全部互相连接，否则你必须恢复登录。从备份还原存储可能导致登录失效，而且更难被发现。所有设备上低于 0.10.0 的 quorate 都将无法使用。",
+    vote: "已有投票权的设备开机并连接后，投票权才会生效。此后，存储不可用时，刷新需要所有投票设备。如果存储丢失，它们必须全部互相连接，否则你必须恢复登录。从备份还原存储可能导致登录失效，而且更难被发现。所有设备上低于 0.10.0 的 quorate 都将无法使用。",
     "take-over": "如果此登录在此期间已被刷新，此操作会使所有设备退出登录，需要重新登录。",
     remove: "被移除的设备在重新受邀之前得不到新令牌。",
     recover:
@@ -249,6 +250,8 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
   },
   notUpdated: "尚不确定是否已更新：{device}。",
   noVoteLeft: "最多七台设备可以投票，请先移除其中一台。",
+  votingDevice: "有投票权的设备",
+  votePending: "此设备将在下次连接有投票权的设备时获得投票权。请让两者同时开机，无需再次申请。",
   nextAttempt: "将于 {time} 再次尝试。",
   loginNeedsQuorum: "登录时需要另一台设备处于开机状态。",
 }

@@ -67,6 +67,10 @@ export interface StageTexts {
   readonly notUpdated?: string
   /** Follows the precaution `stay-near` if no further device can vote. */
   readonly noVoteLeft?: string
+  /** Stands for `{device}` of `stay-near` in an error, which has no names. */
+  readonly votingDevice?: string
+  /** The text of the error if a request for a vote has reached no device that votes. */
+  readonly votePending?: string
   /** Stands between two sentences. */
   readonly fullStop?: string
   /**

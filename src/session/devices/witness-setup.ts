@@ -3,6 +3,7 @@
 import { QuorateError } from "../../core/base/errors.ts"
 import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
 import { hasVotingStorage, isThirdDevice, whenAlone } from "../../core/status/alone.ts"
+import { isVoter, otherDevices } from "../../core/status/devices.ts"
 import type { ClusterStatus, Session } from "../types.ts"
 import { isAnotherConnected, waitUntil } from "../status/wait-for-status.ts"
 
@@ -57,9 +58,23 @@ export async function waitForWitness(
   const isSettled = (status: ClusterStatus): boolean =>
     setupState(before, status) !== "pending" && !(vote && awaitsVote(status))
   if (await waitUntil(session, signal, withinMs, isSettled)) return
+  if (vote && awaitsVoter(session.status())) throw votePending()
   const message = "the URL is saved, but the storage witness isn't set up yet"
   throw new QuorateError("NO_QUORUM", "retryable", message, {
     hint: "keep the devices on and connected, and the setup continues",
+  })
+}
+
+/** True if this device has no vote, and reaches no device that could give it one. */
+export function awaitsVoter(status: ClusterStatus): boolean {
+  return isThirdDevice(status) && !otherDevices(status).some((one) => one.connected && isVoter(one))
+}
+
+function votePending(): QuorateError {
+  const message = "the request for a vote is saved, but no device that votes can be reached"
+  return new QuorateError("NO_QUORUM", "retryable", message, {
+    hint: "have one of them on at the same time as this device. The vote then takes effect by itself",
+    problem: "vote_pending",
   })
 }
 

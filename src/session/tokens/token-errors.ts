@@ -1,6 +1,7 @@
 /** The errors that `getToken` throws. Their texts for users come from `core/status`. */
 
 import {
+  isQuorateError,
   QuorateError,
   quote,
   deviceRemovedError,
@@ -10,7 +11,7 @@ import {
 } from "../../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import { needsUser } from "../../core/refresh/causes.ts"
-import { advise, advisesStandbyLogin } from "../../core/status/advice.ts"
+import { advise, advisesStandbyLogin, quorumProblemOf } from "../../core/status/advice.ts"
 import type { Advice } from "../../core/status/advice-types.ts"
 import { describeStage, reasonOf, type StageDescription } from "../../core/status/describe.ts"
 import type { Reason } from "../../core/status/texts.ts"
@@ -106,8 +107,16 @@ const STANDBY_HINT = "To continue on this device alone, call `login({ standby: t
 /** The error of a login that the cluster couldn't store. */
 export function loginNotCommitted(status: ClusterStatus): QuorateError {
   const message = "too few devices can be reached to store a new login"
-  const { hint } = timedOut({ ...status, cause: "no_quorum", nextAttemptAt: null })
-  return retryableError("NO_QUORUM", message, hint)
+  const { hint, problem } = timedOut({ ...status, cause: "no_quorum", nextAttemptAt: null })
+  return new QuorateError("NO_QUORUM", "retryable", message, { hint, problem })
+}
+
+/** Adds to a command's `NO_QUORUM` what the status knows about its cause. */
+export function withQuorumProblem(error: unknown, status: () => ClusterStatus): unknown {
+  if (!isQuorateError(error) || error.code !== "NO_QUORUM") return error
+  const { code, hint, kind, message, problem = quorumProblemOf(status()), statusCause } = error
+  if (problem === error.problem) return error
+  return new QuorateError(code, kind, message, { cause: error, hint, problem, statusCause })
 }
 
 /** Follows the action, which is to open the holder if that is away. */
@@ -154,17 +163,18 @@ export function timedOut(status: ClusterStatus): QuorateError {
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {
     hint: hint === "" ? "see `status()`" : hint,
+    problem: quorumProblemOf(waiting),
     statusCause: status.cause ?? undefined,
   })
 }
 
 /** The error for a caller that makes only one attempt, if there is no quorum to start it. */
 export function quorumNotFound(status: ClusterStatus): QuorateError {
-  const { hint } = timedOut(status)
+  const { hint, problem } = timedOut(status)
   // A device that has just joined reports `starting` until it has heard from its cluster.
   const statusCause = status.cause === "starting" ? "no_quorum" : (status.cause ?? "no_quorum")
   const message = `the token can't be refreshed now (${statusCause})`
-  return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, statusCause })
+  return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, problem, statusCause })
 }
 
 /**

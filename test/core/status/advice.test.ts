@@ -94,6 +94,7 @@ const TABLE: readonly (readonly [situation: string, Changes, steps: string, prec
   ["a storage for one device", { ...APART, ...members("laptop *storage") }, "", "invite"],
   ["a leader without the URL", { ...APART, ...members("*laptop desk *storage") }, "", "finish-setup desk"],
   ["a leader that adds the votes", { ...APART, ...members("laptop desk *storage"), leader: "laptop" }, "", "finish-setup"],
+  ["a leader that adds a third vote", { ...APART, ...members("*new laptop desk storage", 2) }, "", "finish-setup"],
   ["a device without the URL", { ...APART, storageWitness: "not_configured" }, "", "fix-storage not_configured"],
   ["a reader without the URL", { ...members("*tv desk laptop storage?"), storageWitness: "not_configured" }, "", ""],
   ["an inviter whose partner is off", { ...APART, isInviting: true }, "", "prepare-newcomer, meet desk"],
