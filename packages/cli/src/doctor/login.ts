@@ -122,17 +122,19 @@ export function storageCheck(status: ClusterStatus): readonly Check[] {
   const isUsedHere = status.members.some(({ capability, self }) => self && capability === "full")
   if (status.storageWitness === undefined || !isUsedHere) return []
   const waiting = afterWaiting(status)
-  if (advise(waiting).storageProblem !== null) {
-    const [step = null] = nextSteps(waiting)
-    return [check("warn", "storage_witness", describeStage(waiting).detail ?? "", step)]
-  }
+  const costsQuorum = advise(waiting).storageProblem !== null
   const warning = status.storageWitness === "ok" ? describeStorageWarning(status) : null
-  if (warning !== null) return [check("warn", "storage_witness", ...warning)]
-  const [first] = precautionsOf(status)
-  if (first !== undefined) return [check("warn", "storage_witness", first.text, first.command)]
+  const warn = (text: string, hint: string | null = null): Check =>
+    check("warn", "storage_witness", text, hint)
+  const warnings = [
+    ...(costsQuorum ? [warn(describeStage(waiting).detail ?? "", nextSteps(waiting)[0])] : []),
+    ...(warning === null ? [] : [warn(...warning)]),
+    ...precautionsOf(waiting).map(({ command, text }) => warn(text, command)),
+  ]
+  if (warnings.length > 0) return warnings
   return status.storageWitness === "ok"
     ? [check("ok", "storage_witness", "this device can use it")]
-    : [check("warn", "storage_witness", "this device doesn't use it at present")]
+    : [warn("this device doesn't use it at present")]
 }
 
 export function localNetworkCheck(status: ClusterStatus): readonly Check[] {

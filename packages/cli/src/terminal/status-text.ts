@@ -11,7 +11,7 @@ import {
   describeStorageWarning,
   loginExpiresSoon,
 } from "#plugin/status"
-import { advise, advisesStandbyLogin } from "#admin/advice"
+import { advise, advisesStandbyLogin, hasVotingStorage } from "#admin/advice"
 import { describeStage } from "#api/describe"
 import type { ClusterStatus, MemberStatus, Stage } from "#api/types"
 import { otherDevices } from "#plugin/devices"
@@ -286,11 +286,16 @@ export function devicesText(
   // An idle cluster replaces a leader that is gone only when it needs one.
   const roleOf = ({ connected, id, role }: MemberStatus): string =>
     id === leader && connected && quorum ? "leader" : role
+  // Without a storage witness the votes move by themselves, so the user needn't know them.
+  const rightsOf = ({ capability, role }: MemberStatus): string =>
+    capability === "full" && role === "learner" && hasVotingStorage({ members })
+      ? `${RIGHTS.full}, no vote`
+      : RIGHTS[capability]
   const rows = members.map((member) => [
     member.name,
     stateOf(member),
     ...(hasRoles ? [roleOf(member)] : []),
-    ...(isMixed ? [RIGHTS[member.capability]] : []),
+    ...(isMixed ? [rightsOf(member)] : []),
     member.release ?? "-",
     ...(fingerprintOf === undefined ? [] : [fingerprintOf(member.id)]),
   ])

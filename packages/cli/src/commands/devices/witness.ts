@@ -3,7 +3,7 @@
 import { isQuorateError, QuorateError, quotedNames } from "#base/errors"
 import { mayGetVote, voteWarningOf } from "#admin/advice"
 import { isStorageWitness } from "#admin/members"
-import { setupState } from "#admin/witness-storage"
+import { awaitsVoter, setupState } from "#admin/witness-storage"
 import { raceWithAbort } from "#internal/session/keep-alive"
 import { describeStage } from "#api/describe"
 import type { ClusterStatus, Session } from "#api/types"
@@ -52,14 +52,14 @@ export function setUpWitness(
     await waitForClusterState(session, context.signal)
     const before = session.status()
     const vote = await decideVote(context, before, isVoteWanted)
-    const stopPrinting = printProgress(context, session)
+    const stopPrinting = printProgress(context, session, vote)
     const setUp = (): Promise<void> =>
       raceWithAbort(session.setWitnessStorage(url, { vote }), context.signal).catch(
         (error: unknown) => {
           const status = session.status()
           const isSaved = (status.storageWitness ?? "not_configured") !== "not_configured"
           const isUnfinished = isSaved && isQuorateError(error) && error.code === "NO_QUORUM"
-          throw isUnfinished ? unfinished(status) : error
+          throw isUnfinished && error.problem !== "vote_pending" ? unfinished(status) : error
         },
       )
     await setUpStorage(context, url, setUp).finally(stopPrinting)
@@ -91,16 +91,22 @@ export function askForVote(
   status: ClusterStatus,
   device: string,
 ): Promise<boolean> {
-  const offer = `With a vote of its own, ${device} gets tokens while the others are off.`
+  const offer = `With a vote of its own, ${device} gets tokens while the others are off. Without one, it gets them only while it can reach a device that votes; \`quorate witness URL --vote\` changes that later.`
   return confirmed(`${offer}\n${voteWarningOf(status)}\nLet ${device} vote?`, signal)
 }
 
 /** Prints each phase once. @returns a function that stops this. */
-function printProgress({ output }: Context, session: Session): () => void {
+function printProgress({ output }: Context, session: Session, vote: boolean): () => void {
   if (output.json) return () => {}
   output.note("checking the storage")
+  let mayAskForVoter = vote
   const timer = setInterval(() => {
     const status = session.status()
+    if (mayAskForVoter && awaitsVoter(status)) {
+      const voters = otherFullDevices(status).filter(({ role }) => role === "voter")
+      output.note(`waiting for a device that votes. Start quorate on one of ${quotedNames(voters)}`)
+      mayAskForVoter = false
+    }
     const isLoaded = status.members.some(({ connected, id }) => connected && isStorageWitness(id))
     if (!isLoaded || !precautionsOf(status).some(({ type }) => type === "finish-setup")) return
     const others = otherFullDevices(status).filter(({ connected }) => connected)
