@@ -65,13 +65,17 @@ function nestedNodes(node: Node): readonly Node[] {
   return last?.type === "TSTypeLiteral" ? last.members : []
 }
 
+/** A `| undefined` only repeats a question mark, except in a return type. */
+const OPTIONAL = /(?<!\): [^:()]*) \| undefined\b/g
+
 /** Returns a declaration without its modifiers, and a function also without its body. */
 export function headOf(file: string, node: Node): string {
   const hasBody = node.type === "ClassMethod" || node.type === "FunctionDeclaration"
   return textOf(file, node)
     .slice(0, hasBody ? -textOf(file, node.body).length : undefined)
     .replace(/^(?:(?:async|declare|function|override) )+/, "")
-    .replaceAll(/\breadonly (?=\w+\??:)| \| undefined\b/g, "")
+    .replaceAll(/\breadonly (?=\w+\??:)/g, "")
+    .replaceAll(OPTIONAL, "")
     .replace(/[;\s]+$/, "")
 }
 
@@ -81,7 +85,8 @@ function oneLine(text: string): string {
     .replaceAll(/ \/\/ (.*)/g, " /* $1 */")
     .replaceAll(/(?<=[^{(,|\s])\s*\n\s*(?=\w+\??:)/g, "; ")
     .replaceAll(/\s+/g, " ")
-    .replaceAll(/([(<]) | (?=[)>])| \| undefined\b|(?<=:) \|/g, "$1")
+    .replaceAll(OPTIONAL, "")
+    .replaceAll(/([(<]) | (?=[)>])|(?<=:) \|/g, "$1")
     .replaceAll(/,(?=\))/g, "")
 }
 
