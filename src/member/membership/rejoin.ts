@@ -142,9 +142,9 @@ export class Rejoin {
       this.#isLooking = true
       oldDisk.noteWaiting()
       this.#rejoiningSinceMs = options.clock.nowMs()
-      // It would lead at once, and change the log that the others are to compare with theirs.
-      options.runner.close()
     } else oldDisk.mark()
+    // It would lead at once, and change the log that the others are to compare with theirs.
+    if (this.waitsToRejoin) options.runner.close()
   }
 
   /** True if this member lost its log and waits until another member has admitted it again. */
