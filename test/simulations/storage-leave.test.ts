@@ -2,6 +2,8 @@
 
 import { expect, test } from "vitest"
 
+import { persistedOf } from "../../cluster/simulate/story/log-reader.ts"
+import { writeNote } from "../../src/member/storage-witness/note.ts"
 import { Apart } from "./storage-household.ts"
 
 test("a device leaves its vote to a new one only while the other voter is connected", async () => {
@@ -39,4 +41,53 @@ test("each device deletes the bucket's keys once it no longer needs a removed wi
   expect(haveKeys()).toEqual([false, true])
   await apart.meet()
   expect(haveKeys()).toEqual([false, false])
+})
+
+/** The desk is the only voter, and its user has asked for a new storage witness. Both are off. */
+async function withSoleVoter(): Promise<Apart> {
+  const apart = await Apart.paired()
+  const { desk, home } = apart
+  await apart.open(desk)
+  await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+  await home.runFor(30_000)
+  expect(apart.votersOf(desk)).toEqual(["m0"])
+  apart.off(desk)
+  writeNote(desk.member.disk.openStorage(), { mayAdd: true, wantsVote: true })
+  return apart
+}
+
+test("the only voting device can't leave while only the storage witness is connected", async () => {
+  const apart = await withSoleVoter()
+  const { desk, home, laptop } = apart
+  await apart.on(desk)
+  const isConnected = (): boolean => desk.status().members.some((one) => one.connected && !one.self)
+  await home.runUntil(isConnected, home.nowMs + 15_000)
+  expect([isConnected(), apart.votersOf(desk)]).toEqual([true, ["m0"]])
+
+  await expect(apart.run(desk, "leave", {})).rejects.toMatchObject({
+    code: "LAST_VOTER",
+    message: expect.stringContaining("no other device is available"),
+  })
+
+  await apart.meet()
+  await apart.run(desk, "leave", {})
+  await home.runFor(15_000)
+  apart.part()
+  expect(await apart.visits(laptop)).toEqual([true])
+})
+
+test("a restored sole voter doesn't elect itself while its network starts", async () => {
+  const apart = await withSoleVoter()
+  const { member } = apart.desk
+  const image = member.disk.image()
+  await apart.visits(apart.desk)
+  member.restore(image, true)
+  const { term } = persistedOf(member).hard
+
+  // Unlike a device's start, this lets the first timers fire before the network is up.
+  member.start()
+  await apart.home.world.runUntil(apart.home.nowMs + 15_000)
+
+  expect(member.coordinator?.status().cause).toBe("restored")
+  expect(persistedOf(member).hard.term).toBe(term)
 })
