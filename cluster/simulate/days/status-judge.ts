@@ -31,6 +31,8 @@ const ADVISED: readonly (readonly [words: RegExp, buttons: RegExp])[] = [
   [/\btake over\b/i, /take-over/],
   [/\binvite it again/i, /join/],
 ]
+/** The rejections after which `ensureLogin` prompts, because a new login may get past them. */
+const SUGGEST_LOGIN = ["invalid_scope", "invalid_dpop_proof", "refused_place_", "refused_unclear_"]
 const RISKY = /^(standby-login|take-over|remove|recover)$/
 
 /** What an application shows if it follows the `status` events. Times are simulated times. */
@@ -188,6 +190,7 @@ export class StatusJudge {
   asksForLogin(device: string): string | null {
     const excuses = this.#calls.excuses(device)
     if (excuses.some(({ getToken }) => "LOGIN_REQUIRED" in getToken)) return null
+    if (excuses.some(({ causes }) => SUGGEST_LOGIN.some((one) => causes.test(one)))) return null
     return `rule 7: ${device} asks for a login, while ${namesOf(excuses)}`
   }
 }
