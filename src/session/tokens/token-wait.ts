@@ -169,6 +169,7 @@ export class TokenWait {
     const { clock, refreshesWithoutQuorum, status } = this.#options
     this.#cancelSearch = clock.timer(clock.nowMs() + QUORUM_SEARCH_MS, () => {
       const now = status()
+      if (needsLoginFirst(now)) return this.fail(loginRequired(now))
       const hasFallback =
         now.standby === "ready" || now.standby === "active" || refreshesWithoutQuorum()
       if (hasFallback || !lacksVoters(now)) this.#limitQuorumSearch()
