@@ -41,7 +41,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "m1 meets invalid_scope, m0 logs in, m1 ensures a login",
   "a caller that waits after a resend hears of the other device's logout":
     "seed 7033, fast storage, revokes families, the storage is back, two hours pass, m0 meets a 502, m0 has its token rejected, the storage is back, m1 logs out, m1 restarts, m0 meets a 502",
-  "failFast reports a logout, and not the missing quorum": "three computers, no storage, m0 logs out, two months pass, m0 needs a token at once",
+  "failFast reports a logout, and not the missing quorum":
+    "three computers, no storage, m0 logs out, two months pass, m0 needs a token at once",
   "a captive portal doesn't confirm a revocation": "m0 revokes and meets a captive portal",
 }
 

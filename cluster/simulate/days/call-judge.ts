@@ -286,7 +286,10 @@ export class CallJudge {
     if (pausedMs > timeoutMs - ATTEMPT_MS) allowed.push({ TIMEOUT: TIMEOUT_MS })
     const spentMs = code === "TIMEOUT" || pausedMs > tookMs ? tookMs : tookMs - pausedMs
     // No rejection can be reported before its response has arrived.
-    const slowMs = code === "LOGIN_REQUIRED" && call.attemptAtMs !== undefined ? (this.#facts.serverFailure()?.route?.slowMs ?? 0) : 0
+    const slowMs =
+      code === "LOGIN_REQUIRED" && call.attemptAtMs !== undefined
+        ? (this.#facts.serverFailure()?.route?.slowMs ?? 0)
+        : 0
     // The deadlines are those of a call with the default timeout.
     if (allows(allowed, code, spentMs - slowMs - (timeoutMs - TIMEOUT_MS)) && !isEarly) return null
     return `rule 4: ${call.device} gets ${code} after ${tookMs} ms, while ${namesOf(excuses)}`

@@ -17,6 +17,7 @@ export async function hostGuest(day: OrdinaryDay, host: Device): Promise<void> {
   day.versions.install(`m${home.devices.length}`, day.versions.of(host.name))
   await day.endWith(async () => {
     const guest = await home.invite(host, "owner-only")
+    home.connect()
     let flaw: string | null = null
     const watch = (): Screen =>
       new Screen(guest.application.session, (banner) => (flaw ??= flawOf(banner)))
