@@ -119,7 +119,7 @@ test("a member that lost its log believes that it was removed 70 s after it last
   const options = {
     self: "own.1",
     clock: memberClock(scheduler),
-    runner: { status: {} },
+    runner: { close: () => {}, status: {} },
     storage: { readBlob: () => Uint8Array.of(2), writeBlob: () => {} },
     views: { written: () => ({ state: { members } }) },
     peers: { connected: () => connected },
