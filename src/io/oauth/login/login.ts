@@ -261,7 +261,7 @@ function loginError(error: unknown): unknown {
     return refusedError(
       "LOGIN_FAILED",
       message,
-      "Check the issuer's address. Another server may have responded.",
+      "Check the issuer's address and the network. Another server, a proxy or a firewall may have responded.",
     )
   }
   return new QuorateError(
