@@ -42,7 +42,7 @@ export type ServerEvent =
       readonly token: number
       readonly successor: number
       readonly hashes: Hashes
-      /** When the new access token ends. */
+      /** When the new access token expires. */
       readonly endsAt: number
       readonly at: number
       /** When the response leaves. */
@@ -81,7 +81,7 @@ export interface Pair {
   /** The server's number of the refresh token. */
   readonly token: number
   readonly hashes: Hashes
-  /** When the access token ends, as `machineMs`. */
+  /** When the access token expires, as `machineMs`. */
   readonly endsAt: number
 }
 

@@ -5,7 +5,7 @@ import { withLifetime, parseTokenImport } from "../../../src/core/oauth/import.t
 const NOW_MS = 2_000_500
 
 /**
- * Returns when the imported access token ends, and the lifetime that the import gives it, in ms.
+ * Returns when the imported access token expires, and the lifetime that the import gives it, in ms.
  */
 function dated(response: object): readonly [endsAtMs: number, lifetimeMs: number] {
   const parsed = parseTokenImport(JSON.stringify({ refresh_token: "r", ...response }))

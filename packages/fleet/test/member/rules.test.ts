@@ -68,7 +68,7 @@ test("a refresh whose process is gone forever is in doubt after 150 s, and is ne
   expect(fleet.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
 })
 
-test("of all survivors one alone sends once more before the access token ends", async () => {
+test("of all survivors one alone sends once more before the access token expires", async () => {
   const fleet = new Fleet({ processes: 4, hasSpool: false, lastResort: "resend" })
   await fleet.logIn()
   fleet.world.setRoute({ requestLost: 1 })

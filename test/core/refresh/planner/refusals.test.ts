@@ -45,7 +45,7 @@ function untilMs(after: ClusterState, view: Partial<RefusalView> = {}): number |
 }
 
 describe("attempts after a rejection that says nothing against the refresh token", () => {
-  test("the first attempt comes when the access token ends, and then the backoff grows from a minute to a day", () => {
+  test("the first attempt comes when the access token expires, and then the backoff grows from a minute to a day", () => {
     let now = refused(LOGGED_IN, END_MS - 1_000)
     expect(untilMs(now)).toBe(END_MS + 1_000)
 
