@@ -9,7 +9,8 @@ import type { Plugin } from "esbuild"
 
 const VARIANTS = [
   // libp2p's peer store never shares its locks between processes. On Node, `mortice` still opens a
-  // `BroadcastChannel` for that, which keeps a program alive under Deno (2.8 has no `unref` for it).
+  // `BroadcastChannel` for that, which keeps a program alive under Deno (2.8 has no `unref` for
+  // it).
   { within: /[/\\]mortice[/\\]/, filter: /^\.\/node\.js$/, variant: "react-native.js" },
   // Noise's default primitives are never called, because each node gets `noise-crypto.ts`. On Node
   // they still instantiate two WebAssembly modules, which take several MB of memory.

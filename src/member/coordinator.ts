@@ -118,7 +118,9 @@ async function catchUp(member: Member, options: ClusterCoordinatorOptions): Prom
   await hearFromHolder(member)
 }
 
-/** Peers announce every change, except to a member that sleeps. One of them may have a new login. */
+/**
+ * Peers announce every change, except to a member that sleeps. One of them may have a new login.
+ */
 async function hearFromPeers({ context: { sleep }, replicatedLog }: Member): Promise<void> {
   const { proposals, runner } = replicatedLog.parts
   sleep.check()

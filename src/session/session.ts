@@ -1,6 +1,6 @@
 /**
- * The object that `openSession` returns. This file has its commands, and `tokens/tokens.ts` has `getToken`
- * and the events. The coordinator decides which member refreshes, and when.
+ * The object that `openSession` returns. This file has its commands, and `tokens/tokens.ts` has
+ * `getToken` and the events. The coordinator decides which member refreshes, and when.
  */
 
 import { isQuorateError, sessionClosed, usageError, appOutdatedError } from "../core/base/errors.ts"

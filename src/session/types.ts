@@ -216,9 +216,9 @@ export interface Session {
   /**
    * Changes the client's settings for the whole cluster, without a new login. You can change the
    * client secret (for example after a device was stolen), the replay policy, and the scope of the
-   * next login. Omitted settings are unchanged. The authorization server and the client ID change only
-   * with `provider.replaces`. After that, each device has its own settings, and this call changes
-   * only this one's.
+   * next login. Omitted settings are unchanged. The authorization server and the client ID change
+   * only with `provider.replaces`. After that, each device has its own settings, and this call
+   * changes only this one's.
    *
    * @throws QuorateError `INVALID_OPTIONS`, `PROVIDER_MISMATCH` (usage); `DECLINED` (refused) as
    *   with `invite`; `NO_QUORUM`.
@@ -286,8 +286,9 @@ export interface Session {
    * Does the same as the option `cluster.witnessStorage`, but at once, and also adds a storage
    * witness again that was removed. Waits up to a minute until two devices and the storage vote,
    * unless another device has to join or to get the URL first. The setup is complete once
-   * `status().members` has 3 or more voters. Until then, `describeStage(status()).advice` says which
-   * device is needed. A call with another URL replaces one that is still checking its storage.
+   * `status().members` has 3 or more voters. Until then, `describeStage(status()).advice` says
+   * which device is needed. A call with another URL replaces one that is still checking its
+   * storage.
    *
    * @param options.vote gives this device a vote although two others have one, so that it gets
    *   tokens alone. That needs another device to be on, and locks out versions before 0.10.0. First

@@ -120,7 +120,9 @@ function openLoginPage(day: OrdinaryDay, { name }: Device, shown?: () => void): 
   return page
 }
 
-/** An application that starts in this very moment has no connection yet, and a logout awaits none. */
+/**
+ * An application that starts in this very moment has no connection yet, and a logout awaits none.
+ */
 function mayMissToken({ around, calls }: OrdinaryDay, { name }: Device): boolean {
   return !around.hasStorage && calls.obstacles.startsNow(name)
 }

@@ -41,7 +41,8 @@ export async function validToken(
       "leave out --cached-only to refresh it",
     )
   const best = cached?.best(required) ?? null
-  // A hold that outlasts the rate limit is the server's. Another device may have a new login by now.
+  // A hold that outlasts the rate limit is the server's. Another device may have a new login by
+  // now.
   const isLongHold = (best?.refreshableAt ?? 0) > Date.now() + RATE_LIMIT_MS
   if (best !== null && !(mayBeOutdated && isLongHold)) return used(best)
   const sinceMs = performance.now()

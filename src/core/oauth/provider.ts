@@ -73,7 +73,9 @@ export function findProvider(
   return providers.findLast(({ settings }) => isSameClient(settings, client))
 }
 
-/** Returns the list with this provider at its end, in place of older settings of the same client. */
+/**
+ * Returns the list with this provider at its end, in place of older settings of the same client.
+ */
 export function withProvider(
   providers: readonly KnownProvider[],
   provider: KnownProvider,

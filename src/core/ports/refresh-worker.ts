@@ -52,7 +52,9 @@ export const OWED_RESEND_MS = 540_000
 
 /** What the member of a committer may do. */
 export interface CommitterLimits {
-  /** It sends no refresh token after this time, on the monotonic clock, and owes no later resend. */
+  /**
+   * It sends no refresh token after this time, on the monotonic clock, and owes no later resend.
+   */
   sendsUntilMs(): number
   /** It starts a refresh only for another process of the profile. */
   mayStartRefresh(): boolean

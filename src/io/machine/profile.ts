@@ -40,7 +40,9 @@ export const RELEASED_LOGIN_FILE = ".move.released"
 /** Begins the name of each encrypted record of a moving login. */
 export const MOVE_PREFIX = ".move."
 
-/** Returns the names of the files that hold a moving login, in the folder of the gateway's clients. */
+/**
+ * Returns the names of the files that hold a moving login, in the folder of the gateway's clients.
+ */
 export function moveRecordsIn(clients: string): readonly string[] {
   const names = tryOrNull(() => readdirSync(clients)) ?? []
   return names.filter(

@@ -1,6 +1,7 @@
 /**
  * The providers that applications have given to this device, one for each client. They never enter
- * the log, so two versions of an application can't overwrite each other's settings on other devices.
+ * the log, so two versions of an application can't overwrite each other's settings on other
+ * devices.
  */
 
 import { isDeepStrictEqual } from "node:util"

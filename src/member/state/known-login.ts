@@ -12,7 +12,9 @@ import type { AccessBox } from "./access-box.ts"
 /** A login remembers this many refresh tokens that were given to `login`. */
 const GIVEN_MAX = 8
 
-/** Returns the refresh tokens that a pair shows to have belonged to its login, or an earlier one. */
+/**
+ * Returns the refresh tokens that a pair shows to have belonged to its login, or an earlier one.
+ */
 export function knownLineages(pair: TokenPair | null, box: AccessBox | null): readonly Lineage[] {
   return [pair?.lineage, pair?.parent, ...(box?.given ?? [])].filter((one) => one != null)
 }

@@ -1,4 +1,6 @@
-/** Decrypts what the cluster's state holds for this member: token keys, tokens, the client secret. */
+/**
+ * Decrypts what the cluster's state holds for this member: token keys, tokens, the client secret.
+ */
 
 import { ChangeNotifier } from "../../core/base/announcer.ts"
 import { tryOrNull } from "../../core/base/errors.ts"

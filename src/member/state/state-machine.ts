@@ -112,7 +112,9 @@ export class StateMachine {
     return box === null || (box.targets ?? []).length > 0
   }
 
-  /** True if the log lets members take a lock over, but the policy that this one plans by doesn't. */
+  /**
+   * True if the log lets members take a lock over, but the policy that this one plans by doesn't.
+   */
   get isStricterThanLog(): boolean {
     return allowsTakeover(this.#state.provider) && !allowsTakeover(this.planned().provider)
   }

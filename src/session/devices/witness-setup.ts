@@ -85,8 +85,8 @@ function awaitsVote(status: ClusterStatus): boolean {
 }
 
 /**
- * `complete`: at least two devices and the storage vote. `needs-other-device`: another device has to join,
- * or to get the URL. `pending`: the setup continues while the devices run.
+ * `complete`: at least two devices and the storage vote. `needs-other-device`: another device has
+ * to join, or to get the URL. `pending`: the setup continues while the devices run.
  */
 export function setupState(
   before: ClusterStatus,

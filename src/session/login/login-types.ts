@@ -61,8 +61,8 @@ export interface LoginOptions extends TargetOptions {
   /**
    * Tokens that were obtained elsewhere: the token response, either unchanged or with this
    * library's field names. The user isn't prompted, and of the other options only `ifNeeded`,
-   * `standby`, `resource` and `refreshParameters` apply. If the cluster has already imported and refreshed
-   * these tokens, nothing changes and the current token is returned.
+   * `standby`, `resource` and `refreshParameters` apply. If the cluster has already imported and
+   * refreshed these tokens, nothing changes and the current token is returned.
    */
   readonly tokens?: TokenResponse | ServerTokens | undefined
   /** When the `tokens` were received, in ms since 1970. @defaultValue now */

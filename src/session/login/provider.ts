@@ -110,7 +110,8 @@ export function withProviderParameters(
 }
 
 /**
- * Returns the settings for a login of a profile without an application. The cluster's may be newer than the profile's.
+ * Returns the settings for a login of a profile without an application. The cluster's may be newer
+ * than the profile's.
  *
  * @param own null if this device has joined the cluster.
  * @param sharedSecret the client secret in a fleet, whose processes may all know it.

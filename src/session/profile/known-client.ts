@@ -1,4 +1,6 @@
-/** Decides whether an application may open a profile, by the server and the client that it names. */
+/**
+ * Decides whether an application may open a profile, by the server and the client that it names.
+ */
 
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { type KnownProvider, relationTo } from "../../core/oauth/provider.ts"

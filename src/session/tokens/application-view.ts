@@ -1,6 +1,6 @@
 /**
- * Shows a session the login as its own version of the application has to see it. It gets no token of
- * another server or client, because it would send that token to its own API.
+ * Shows a session the login as its own version of the application has to see it. It gets no token
+ * of another server or client, because it would send that token to its own API.
  */
 
 import type {

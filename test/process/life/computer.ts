@@ -1,4 +1,6 @@
-/** Bundles an application from the packed package and the guide's code, and runs it on computers. */
+/**
+ * Bundles an application from the packed package and the guide's code, and runs it on computers.
+ */
 
 import { execFileSync, fork } from "node:child_process"
 import { once } from "node:events"

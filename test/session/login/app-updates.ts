@@ -22,8 +22,8 @@ export interface NamedServer extends MockedServer {
 }
 
 /**
- * Starts a server that rotates refresh tokens. Its tokens and secrets begin with `of-NAME-`. The test
- * fails if it receives one of another server, or a refresh token for the second time.
+ * Starts a server that rotates refresh tokens. Its tokens and secrets begin with `of-NAME-`. The
+ * test fails if it receives one of another server, or a refresh token for the second time.
  */
 export async function namedServer(name: string): Promise<NamedServer> {
   const [revoked, spent]: [string[], string[]] = [[], []]

@@ -1,5 +1,5 @@
-// An update of the application moves to another server or client. Each server also fails the test if
-// it receives a token or a secret of another one.
+// An update of the application moves to another server or client. Each server also fails the test
+// if it receives a token or a secret of another one.
 
 import { expect, test } from "vitest"
 

@@ -89,7 +89,8 @@ function ownReport(
   // for.
   const endsMs = reason === "early" ? (newestEndsMs ?? firstEndsMs) : firstEndsMs
   const livesMs = endsMs - atMs
-  // Attempts before the expiry don't count, so that the backoff is short when callers have no token.
+  // Attempts before the expiry don't count, so that the backoff is short when callers have no
+  // token.
   const isBeforeExpiry = livesMs > 0 && reason === "place"
   const attempts = Math.max(
     (before?.attempts ?? 0) + (isBeforeExpiry ? 0 : 1),
@@ -153,7 +154,9 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   return Math.max(endMs, pausedUntilMs + (isDaily ? DAY_MS - HOUR_MS : 0))
 }
 
-/** True if the newest rejection blames the network, and its backoff ends while the token is valid. */
+/**
+ * True if the newest rejection blames the network, and its backoff ends while the token is valid.
+ */
 function isRetriedBeforeExpiry({ failureDetails, failures, pair, retry }: ClusterState): boolean {
   if (pair === null || failureDetails?.refusals?.reason !== "place") return false
   // A token may live for weeks, and hourly rejections for that long could get the account locked.

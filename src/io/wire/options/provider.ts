@@ -50,8 +50,8 @@ export interface ProviderOptions {
    */
   readonly clientAuthentication?: ClientAuthentication | undefined
   /**
-   * The scopes to request, separated by spaces. The status names those that the current login didn't
-   * request, as `missingScope`.
+   * The scopes to request, separated by spaces. The status names those that the current login
+   * didn't request, as `missingScope`.
    *
    * @defaultValue the server's default
    */
@@ -80,8 +80,8 @@ export interface ProviderOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined
   /**
    * The server and client that earlier versions of the application used, or a list of all of them.
-   * The profile then opens with its devices, and asks for one new login. Devices without the update,
-   * and quorate 0.9.0 and older, can't refresh that login. Not for fleets.
+   * The profile then opens with its devices, and asks for one new login. Devices without the
+   * update, and quorate 0.9.0 and older, can't refresh that login. Not for fleets.
    */
   readonly replaces?: ReplacedProvider | readonly ReplacedProvider[] | undefined
 }

@@ -1,6 +1,6 @@
 /**
- * The join of `invite --ssh`, and what follows it. A machine that can be reached only over SSH gets new tokens only
- * through a storage witness, and nobody is at its terminal to be asked for the URL.
+ * The join of `invite --ssh`, and what follows it. A machine that can be reached only over SSH gets
+ * new tokens only through a storage witness, and nobody is at its terminal to be asked for the URL.
  */
 
 import { quote } from "#base/errors"
