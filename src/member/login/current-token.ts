@@ -47,10 +47,15 @@ export class ServedToken {
     return this.#withRefusals.token
   }
 
-  /** A token on the way to the newest may have been replaced long ago. A logout doesn't wait. */
+  /**
+   * A token on the way to the newest may have been replaced long ago. A logout doesn't wait, and
+   * neither does a pair that the planner has chosen for lack of a leader.
+   */
   #toServe(): CurrentToken | null {
     const newest = this.#newest()
-    if (newest === null || !this.#options.isCatchingUp()) this.#served = newest
+    const { isCatchingUp, planner } = this.#options
+    if (newest === null || planner.uncommittedPair !== null || !isCatchingUp())
+      this.#served = newest
     return this.#served
   }
 
