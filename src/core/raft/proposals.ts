@@ -138,6 +138,12 @@ export function extendForwardsTo(s: State, to: NodeId): void {
   }
 }
 
+export function expireForwardsTo(s: State, to: NodeId): void {
+  for (const [id, forward] of s.forwards) {
+    if (forward.to === to) s.forwards.set(id, { ...forward, until: s.now })
+  }
+}
+
 /** The time during which this machine slept doesn't count against the leader. */
 export function extendForwardDeadlines(s: State): void {
   if (s.waitingForLeaderSince !== null) s.waitingForLeaderSince = s.now

@@ -250,6 +250,11 @@ export type Input =
    */
   | { readonly type: "peer-busy"; readonly id: NodeId }
   /**
+   * A peer is known to have lost what it hadn't written. The proposals that were forwarded to it
+   * time out now, with an unknown outcome. Safety doesn't depend on this input.
+   */
+  | { readonly type: "peer-crashed"; readonly id: NodeId }
+  /**
    * The process slept or stalled. All deadlines start again, and the time that passed doesn't
    * count.
    */

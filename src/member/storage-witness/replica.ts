@@ -6,7 +6,6 @@
  * It has no state machine. It takes its snapshots from the device, which has applied the same log.
  */
 
-import type { WireMessage } from "../../core/ports/transport.ts"
 import type { Random } from "../../core/base/random.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { applyWrite } from "../../core/raft/durability.ts"
@@ -159,14 +158,4 @@ export function keepAlive({ disk, ledTerm }: ReplicaState, device: RaftStatus): 
   return ledTerm === term
     ? { type: "append", term, prevIndex: 0, prevTerm: 0, entries: [], commit: 0 }
     : null
-}
-
-/**
- * The response to a proposal that the witness never got. If the next copy leads in the same term,
- * the device would otherwise wait for three election timeouts before it proposes again.
- */
-export function rejectionOf(sent: WireMessage): readonly WireMessage[] {
-  if (sent.type !== "raft" || sent.message.type !== "forward") return []
-  const { id, term } = sent.message
-  return [{ type: "raft", message: { type: "forward-response", term, id, accepted: false } }]
 }

@@ -204,6 +204,25 @@ describe("a proposal at a follower", () => {
     },
   )
 
+  test.for([
+    ["b", 1],
+    ["c", 3],
+  ] as const)(
+    "if %s has crashed, a proposal at b's follower ends after %i election time-outs",
+    ([id, count]) => {
+      const learner = new Bench({ config: "bc+a" })
+      learner.receive("b", appendOf(1))
+      learner.propose("x")
+      learner.now = ELECTION_MS
+      learner.step({ type: "peer-crashed", id })
+
+      while (learner.settled.length === 0) learner.wake()
+
+      expect(learner.now).toBe(count * ELECTION_MS)
+      expect(learner.settled).toEqual([{ id: "x", result: "unknown", index: null }])
+    },
+  )
+
   test("a follower also forwards its proposal to the next leader, whose rejection is then not final", () => {
     const bench = follower()
     bench.propose("x")
