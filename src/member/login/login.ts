@@ -169,10 +169,15 @@ export class LoginCommands {
     return from === null || to === null || isSameClient(from, to) ? null : { from, to }
   }
 
-  /** An application without the update must not take the login back from the updated ones. */
+  /**
+   * An application without the update must not take the login back from the updated ones, unless
+   * its user has logged out and in again. After a logout, no session can see the moved login, so a
+   * refusal would come only when the user has authorized the new one.
+   */
   #refuseUnknownMove(login: LoginTokens): void {
     const move = this.#moveOf(login)
     if (move === null) return
+    if (login.isOwn === true && this.#options.localLogout.verdict() === "withhold") return
     const provider = this.#stateMachine.loginProvider.given.find(move.to)
     if (provider === undefined || relationTo(provider, move.from) !== "replaced")
       throw appOutdatedError()
