@@ -396,7 +396,10 @@ export class StatusReport {
     // The planner then wakes only to look for the response of an earlier run's refresh worker.
     if (lock?.holder === self && lock.doubt === null) return electionMs
     if (lock?.doubt == null) return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
-    return electionMs ?? inDoubtResendAtMs(view, this.#isThere, refreshPolicy.lastResort)
+    const resendMs = inDoubtResendAtMs(view, this.#isThere, refreshPolicy.lastResort)
+    // A late time fails the callers, and the entries that are on their way may end the lock.
+    if (resendMs === null || !this.#options.replicatedLog.isCaughtUp) return electionMs ?? resendMs
+    return Math.max(resendMs, planner.resendAfterMs)
   }
 }
 

@@ -44,6 +44,16 @@ const DAYS: Readonly<Record<string, string>> = {
   "failFast reports a logout, and not the missing quorum":
     "three computers, no storage, m0 logs out, two months pass, m0 needs a token at once",
   "a captive portal doesn't confirm a revocation": "m0 revokes and meets a captive portal",
+  "a lock request that loses the compare-and-swap is repeated at once":
+    "seed 7023, revokes families, m1 loses power with a new token, m0 has its token rejected, m1 waits through 15 s without the server",
+  "a forced refresh ends the backoff after a proxy's rejection":
+    "m0 meets a 407, m0 forces a refresh",
+  "an outdated application that was logged out accepts the login that it asks for":
+    "seed 7125, three computers, one grant, m2 declines a login, m2 meets a 503, m0 is updated with another server, all sleep for three months, the provider ends the grant, m1 revokes and meets missing metadata, half an hour passes, the storage is back, m0 hands over to its successor, m1 logs in, m2 waits through 15 s without the server, m1 follows the advice, m1 keeps a token file, m1 meets a 403, m0 ensures a login, the provider ends the grant, m1 logs in, m1 logs out offline and shuts down, m0 follows the advice, m1 follows the advice",
+  "a failure that is read late starts no new backoff":
+    "seed 7021, one grant, revokes families, m0 logs in, m0 sleeps, m0 meets invalid_client, m0 loses power before the response, m0 follows the advice, m0 comes home, all sleep for three months, five minutes pass, m1 takes over if that is safe, five minutes pass, m0 quits and stops its committer, m0 is killed before it commits a 409, the storage fails, m0 travels if it works alone, m0 loses power with a new token, the storage is back, m0 is reinstalled, m1 has its token rejected, m0 waits for the recovery, m0 forces a refresh",
+  "the predicted resend includes the wait that a sleep has interrupted":
+    "seed 7045, fast storage, revokes families, m0 meets an empty response, m1 sleeps, m0 logs in, m0 comes home, m1 comes home, m1 logs in, m0 loses a replaceable peer, m1 takes over if that is safe, m1 comes home, the storage is back, m1 meets a redirect, m1 is killed during a refresh, m1 meets text before the response, m1 meets missing metadata, m1 loses power, m0 wakes after two hours, m0 meets a 503 with Retry-After, m1 meets a 502, all sleep for three months, m0 comes home",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

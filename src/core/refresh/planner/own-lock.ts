@@ -150,6 +150,14 @@ export class OwnLock {
     this.#phase = entry.type === "result" ? { type: "working" } : { type: "reporting", entry }
   }
 
+  /**
+   * Before this time there is no resend, whatever the log says. It follows the monotonic clock,
+   * because a request may still leave after a sleep.
+   */
+  get resendAfterMs(): number {
+    return this.#number === null ? -Infinity : this.#resendAfterMs
+  }
+
   /** True while this member's request, or its outcome, is on its way. */
   get isWorking(): boolean {
     return this.#number !== null && this.#phase.type === "working"

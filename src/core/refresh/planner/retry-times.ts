@@ -27,6 +27,9 @@ import type { PlannerOptions } from "./types.ts"
  */
 export const UNUSED_LOCK_CAUSE: CauseCode = "found_unsent"
 
+/** It names no delay, so the one in the log is only a backoff. */
+const PROXY_REJECTION: CauseCode = "http_407"
+
 /**
  * When this member heard of the current pair, the refresh lock, its in-doubt state and the last
  * failure, on the monotonic clock.
@@ -101,7 +104,10 @@ export class RetryTimes {
     if (needsNoPause(state) || state.misconfigured !== null) return -Infinity
     const askedMs = state.askedAtMs ?? at.wall
     const random = seededRandom(seedOf(`${this.#self} ${askedMs}`))
-    return at.now + Math.min(askedMs + openMs - at.wall, 0) + pauseMs(state, random)
+    // An idle member may read the failure long after it saw the lock.
+    const reportedMs = attemptEndTimes(state.auditLog).at(-1) ?? -Infinity
+    const failedMs = Math.min(askedMs + openMs, reportedMs > askedMs ? reportedMs : Infinity)
+    return at.now + Math.min(failedMs - at.wall, 0) + pauseMs(state, random)
   }
 
   /**
@@ -144,8 +150,9 @@ export class RetryTimes {
   #heldByServer(state: ClusterState, at: ClockReadings, force: boolean): number {
     const { failureDetails, retry } = state
     const answeredMs = retry === null ? -Infinity : this.#answeredMs(retry, state.lastFailure, at)
+    const delayMs = force && state.lastFailure === PROXY_REJECTION ? 0 : (retry?.delayMs ?? 0)
     const askedUntilMs = answeredMs + (retry?.askedMs ?? 0)
-    const pausedUntilMs = Math.max(answeredMs + (retry?.delayMs ?? 0), askedUntilMs)
+    const pausedUntilMs = Math.max(answeredMs + delayMs, askedUntilMs)
     // Ask the system for its network only if there were rejections, because that takes a while on
     // machines with many networks.
     if (failureDetails?.refusals === undefined) return at.now + (pausedUntilMs - at.wall)
@@ -177,8 +184,7 @@ export class RetryTimes {
 
   /** When the server asked for the delay, by the server's time. */
   #answeredMs({ delayMs, notBeforeMs }: Pause, cause: CauseCode | null, at: ClockReadings): number {
-    // A proxy's rejection names no delay, so this one is only a backoff.
-    if (cause === "http_407") return this.#rejectedAtMs(notBeforeMs - delayMs, at)
+    if (cause === PROXY_REJECTION) return this.#rejectedAtMs(notBeforeMs - delayMs, at)
     return correctedTime(notBeforeMs - delayMs, this.#heard.failureMs, at)
   }
 
