@@ -69,6 +69,8 @@ export class Obstacles {
   readonly #withoutTime = new Set<string>()
   /** The devices on which no caller has used the login since their application's last exit. */
   readonly #withoutCaller = new Set<string>()
+  /** When each device had its first caller since the last request. An idle one reads nothing. */
+  readonly #firstCallAtMs = new Map<string, number>()
   #request: Request | null = null
   /** The failures since the last success, and until when each may delay the next attempt. */
   readonly #failures = new Map<ServerFailure, number>()
@@ -125,6 +127,7 @@ export class Obstacles {
       this.#lateLogins.add(this.#judge.loginOf(refreshToken))
     const isResend = last?.refreshToken === refreshToken && this.#isInDoubt(last)
     this.#request = { device, atMs, refreshToken, failure, isResend, isCommitted: false }
+    this.#firstCallAtMs.clear()
     if (hasFailed(this.#request)) this.#failedRequests += 1
     else this.#forgetFailures()
     if (failure === null) this.#withoutTime.delete(device)
@@ -146,6 +149,9 @@ export class Obstacles {
   }
 
   called(device: string): void {
+    const isApart = !this.#facts.areConnected(device, this.#request?.device ?? device)
+    if (isApart && !this.#firstCallAtMs.has(device))
+      this.#firstCallAtMs.set(device, this.#facts.nowMs())
     const newest = this.#judge.newest()
     if (newest === null || this.#facts.mismatch(device, newest) === null)
       this.#withoutCaller.delete(device)
@@ -270,7 +276,11 @@ export class Obstacles {
 
   /** A device that only guesses the server's time can't tell how much of a wait has passed. */
   #waitsRestartAtMs(device: string): number {
-    return this.#withoutTime.has(device) ? (this.#running.get(device) ?? -Infinity) : -Infinity
+    if (!this.#withoutTime.has(device)) return -Infinity
+    return Math.max(
+      this.#running.get(device) ?? -Infinity,
+      this.#firstCallAtMs.get(device) ?? -Infinity,
+    )
   }
 
   #pausesAgain(device: string, { faults }: ServerFailure): boolean {
