@@ -21,7 +21,12 @@ const VITEST = join(ROOT, "node_modules/vitest/vitest.mjs")
 /** The exit code of a program that Ctrl-C has ended. */
 const STOPPED = 130
 /** The arguments of `npm run simulate` for each search with fresh seeds. */
-const SEARCHES = ["--seeds 1000", "--seeds 200 --mixed", "--seeds 200 --storage"]
+const SEARCHES = [
+  "--seeds 1000",
+  "--seeds 200 --mixed",
+  "--seeds 200 --storage",
+  "--seeds 200 --votes",
+]
 
 const QUICK: TagFilter = { noneOf: ["long", "full", "thorough"] }
 const GATE: TagFilter = { noneOf: ["full", "thorough"] }
