@@ -9,7 +9,6 @@ import { witnessRequest } from "../io/witness-storage/bucket-environment.ts"
 import { awaitLazyImport } from "../core/base/late.ts"
 import type { TokenResponse } from "../core/oauth/types.ts"
 import type { ClientRelation } from "../core/oauth/provider.ts"
-import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import { advise, advisesStandbyLogin, afterWaiting } from "../core/status/advice.ts"
 import { needsLoginFirst } from "../core/status/fail-fast.ts"
 import { throwIfForbiddenHere } from "../core/status/permissions.ts"
@@ -26,7 +25,7 @@ import type {
 } from "../core/ports/commands.ts"
 import type { BucketKeys } from "../core/ports/witness-storage.ts"
 import type { Epoch } from "../core/refresh/types.ts"
-import type { Coordinator, CurrentToken, MemberStatus } from "../core/ports/coordinator.ts"
+import type { Coordinator, CurrentToken } from "../core/ports/coordinator.ts"
 import { checkGetTokenOptions, checkLoginOptions, parseSignalOption } from "./check-options.ts"
 import type { ServedInvitation } from "./devices/device-types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "./handover-types.ts"
@@ -39,7 +38,7 @@ import { type ProviderDependencies, SessionProvider } from "./login/session-prov
 import { parseGivenTokens } from "./login/given-tokens.ts"
 import { confirmState } from "./login/confirm-state.ts"
 import { removeAbsent } from "./devices/remove-absent.ts"
-import { membersWithUnknownInviter, removeInvited } from "./devices/remove-invited.ts"
+import { removeMember } from "./devices/remove-member.ts"
 import { setupResult } from "./devices/setup-result.ts"
 import { SharedCalls } from "./shared-calls.ts"
 import type { StandbySwitch } from "./standby/coordinator.ts"
@@ -415,42 +414,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   removeMember(id: string, options: RemovalOptions = {}): Promise<Removal> {
-    return this.#calls.share(["remove", id, options], () => this.#removeMember(id, options))
-  }
-
-  async #removeMember(id: string, options: RemovalOptions): Promise<Removal> {
-    this.alive()
-    const { coordinator } = this.#parts
-    const { compromised = false, holderIsGone = compromised } = options
-    // A recovery gives each device a new ID, and another one when it comes back.
-    const find = (): MemberStatus | undefined =>
-      coordinator
-        .status()
-        .members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
-    if (find() === undefined) await keepAliveDuring(this.catchUp())
-    const known = find()
-    const settings = this.#provider.hasMoved ? this.#provider.settings() : coordinator.provider()
-    const isPublic = settings === null || settings.clientAuthentication === "none"
-    const knowsClientSecret = known?.capability === "full" && !isPublic
-    // Revoking comes first, because it needs no quorum and every minute counts.
-    const revoked =
-      compromised && known !== undefined
-        ? await keepAliveDuring(coordinator.run("revoke", {}))
-        : null
-    await keepAliveDuring(coordinator.run("remove", { member: known?.id ?? id, holderIsGone }))
-    const invited = await keepAliveDuring(
-      removeInvited(coordinator, id, { ...options, holderIsGone }),
-    )
-    // The device that replaces a voter works alone only once it has the vote.
-    if (known?.role === "voter" && known.capability === "full" && !compromised)
-      await waitForFirstVotes(coordinator, this.#closing.signal).catch(() => {})
-    const unclear = compromised ? membersWithUnknownInviter(coordinator.status(), options.keep) : []
-    return {
-      revoked,
-      ...(knowsClientSecret ? { knowsClientSecret } : {}),
-      ...(invited.length === 0 ? {} : { invited }),
-      ...(unclear.length === 0 ? {} : { unclear: unclear.map(({ id, name }) => ({ id, name })) }),
-    }
+    return this.#calls.share(["remove", id, options], async () => {
+      this.alive()
+      const [{ coordinator }, closed] = [this.#parts, this.#closing.signal]
+      return removeMember(id, options, { closed, coordinator, provider: this.#provider })
+    })
   }
 
   suspend(): Promise<void> {

@@ -34,6 +34,6 @@ test.for([
   )
 
   expect({ witness, writes }).toEqual({ witness: WITNESS, writes: [{ by: desk.self, count: 1 }] })
-  expect(disk.snapshot.config.voters).toEqual(voters.toSorted())
+  expect(disk.snapshot.config.voters).toEqual(voters.map(String).toSorted())
   expect(unpack(disk.snapshot.data)).toEqual({ ledger: { lines: ["a line"] } })
 })
