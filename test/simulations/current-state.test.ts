@@ -5,7 +5,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
-import { endpoint } from "../../cluster/simulate/world/member.ts"
+import { endpoint } from "../../cluster/simulate/world/endpoint.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
 import { Apart } from "./storage-household.ts"

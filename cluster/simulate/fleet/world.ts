@@ -20,7 +20,7 @@ import type { FleetStore } from "../../../packages/fleet/src/stores/fleet-store.
 import { type MemberClock, memberClock, type Scheduler, virtualScheduler } from "../world/clock.ts"
 import { type EngineLeg, type MemoryEngine, memoryEngine } from "../world/fleet-store.ts"
 import { namedIdentity, seededCrypto, simulatedIdentity } from "../world/crypto.ts"
-import { endpoint } from "../world/member.ts"
+import { endpoint } from "../world/endpoint.ts"
 import {
   NO_ROUTE_FAULTS,
   LATE_MS,
