@@ -256,7 +256,8 @@ export class StatusReport {
 
   #storageState(): string | undefined {
     const { storageWitness } = this.#options
-    if (storageWitness !== undefined) return storageWitness.state ?? undefined
+    if (storageWitness !== undefined)
+      return storageWitness.writeFailure?.problem ?? storageWitness.state ?? undefined
     return this.#knownMembers().some(({ id }) => isStorageWitness(id))
       ? "not_configured"
       : undefined
@@ -280,7 +281,7 @@ export class StatusReport {
       ...loginStage(view, this.#isThere, lastResort),
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
-      quorum: this.#hasQuorum(),
+      quorum: this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null,
       expectsQuorum: replicatedLog.expectsQuorum && !isLoggingOut,
       resendsItself:
         stateMachine.state.lock?.holder === self &&

@@ -5,10 +5,13 @@ import { expect, test } from "vitest"
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
 import { describeStage, type StageDescription } from "../../src/core/status/describe.ts"
+import { StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Apart } from "./storage-household.ts"
 
 const bannerOf = (device: Device): StageDescription =>
   describeStage(device.application.session.status())
+
+const onWrite = (error: StorageError) => (call: string) => (call === "write" ? error : null)
 
 /** Collects each change of the banner, with its second. Only events draw it. */
 function watch(home: Household, device: Device): readonly string[] {
@@ -79,6 +82,16 @@ test.each<[string, (apart: Apart) => unknown, string]>([
     ({ storage }) => (storage.fault = () => "request lost"),
     "The storage witness can't be used Check the network and the URL.",
   ],
+  [
+    "the storage can be read, but each write fails",
+    ({ storage }) => (storage.refusal = onWrite(new StorageError("unavailable"))),
+    "The storage witness can't be used Try again later.",
+  ],
+  [
+    "the storage can be read, but each write hangs",
+    ({ storage }) => (storage.writeMs = 60_000),
+    "The storage witness can't be used Check the network and the URL.",
+  ],
 ])("if %s, the banner is silent, then connecting, and then explains", async (_, harm, last) => {
   const apart = await Apart.paired()
   const { home, laptop } = apart
@@ -89,6 +102,23 @@ test.each<[string, (apart: Apart) => unknown, string]>([
 
   expect(await apart.getsToken(laptop, 20_000)).toBe(false)
   expect(shown).toEqual(["5 s: Connecting...", `14 s: ${last}`])
+})
+
+test("a storage that refuses each write is reported steadily", async () => {
+  const apart = await Apart.paired()
+  const { home, laptop, storage } = apart
+  await home.runFor(2 * HOUR_MS)
+  storage.callMs = 400
+  storage.refusal = onWrite(new StorageError("refused"))
+  await apart.on(laptop)
+  const shown = watch(home, laptop)
+
+  expect(await apart.getsToken(laptop, 25_000)).toBe(false)
+  expect(shown).toEqual([expect.stringMatching(/^[0-4] s: The storage witness can't be used/)])
+  storage.refusal = () => null
+  expect(await apart.getsToken(laptop, 15_000)).toBe(true)
+  await home.runFor(2_000)
+  expect(laptop.status()).toMatchObject({ stage: "ready", storageWitness: "ok" })
 })
 
 async function lastOfThree(before?: (home: Household, last: Device) => Promise<unknown>) {

@@ -91,6 +91,22 @@ test("without a caller, the pauses during an outage grow to five minutes", async
   expect(shortestGapMs(times.slice(-5))).toBeGreaterThanOrEqual(5 * MINUTE_MS)
 })
 
+test("a storage that reports a conflict for each write gets the same pauses", async () => {
+  const apart = await alone()
+  const { home, laptop, storage } = apart
+  storage.callMs = 50
+  storage.losesSwaps = true
+  expect(await apart.getsToken(laptop)).toBe(false)
+  expect(laptop.status()).toMatchObject({ storageWitness: "unavailable" })
+  await home.runFor(10 * MINUTE_MS)
+  const { writes } = storage.counts
+  await home.runFor(10 * MINUTE_MS)
+  expect(storage.counts.writes - writes).toBeLessThanOrEqual(3)
+  storage.losesSwaps = false
+  expect(await apart.getsToken(laptop, 15_000)).toBe(true)
+  expect(apart.harm).toEqual([])
+})
+
 test.for([
   ["read", "denied", 0, 30_000],
   ["write", "denied", 0, 30_000],

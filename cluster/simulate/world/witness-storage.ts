@@ -44,6 +44,10 @@ export class SimulatedStorage {
   object: StoredObject | null = null
   /** How long a call takes, in ms. It takes effect halfway. */
   callMs = 1_000
+  /** If set, a write takes this long instead. */
+  writeMs: number | null = null
+  /** If true, each write is reported as a conflict, as behind a cache that serves old reads. */
+  losesSwaps = false
   /** Called for each call to the storage. */
   fault: () => StorageFault | null = () => null
   /** Called for each call to the storage. An error is its response, and the call has no effect. */
@@ -93,7 +97,8 @@ export class SimulatedStorage {
   /** A process that has died gets no response, but its request still arrives. */
   #call<T>(call: "read" | "write", clock: Clock, act: () => T): Promise<T> {
     const { scheduler } = this.#world
-    const [fault, halfMs] = [this.fault(), this.callMs / 2]
+    const fault = this.fault()
+    const halfMs = ((call === "write" ? this.writeMs : null) ?? this.callMs) / 2
     return new Promise((resolve, reject) => {
       const respond = (afterMs: number, settle: () => void): void =>
         void clock.timer(clock.nowMs() + afterMs, () => {
@@ -117,7 +122,7 @@ export class SimulatedStorage {
     bytes: Uint8Array,
     writer: ClusterCoordinatorOptions,
   ): string | null {
-    if ((this[place]?.revision ?? null) !== from) {
+    if (this.losesSwaps || (this[place]?.revision ?? null) !== from) {
       this.counts.conflicts += 1
       return null
     }
