@@ -62,11 +62,12 @@ export async function call(
   const file = day.tokenFileOf(device)
   if (file !== undefined && file.content !== refreshToken && expiresAtMs > home.nowMs + MINUTE_MS)
     day.report(`rule 4: the token file of ${name} lacks the token that callers get`)
-  const offersLogin = describeStage(status).advice?.code === "grant-scope"
+  const { code } = describeStage(status).advice ?? {}
+  const isShownFirst = code === "fix-storage" || code === "remove-replaced"
   const missing = day.versions.missingScope(name, refreshToken)
   if (
     status.missingScope !== missing ||
-    (banner.isSilent && offersLogin !== (missing !== undefined))
+    (banner.isSilent && !isShownFirst && (code === "grant-scope") !== (missing !== undefined))
   )
     day.report(`rule 7: ${name} is wrong about the scope that its login lacks`)
   const isShown =

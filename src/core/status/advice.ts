@@ -11,7 +11,14 @@ import { textOfKind } from "../oauth/servers/refusals.ts"
 import type { RefusalReason } from "../oauth/types.ts"
 import { needsUser, parseCause } from "../refresh/causes.ts"
 import type { Capability } from "../refresh/types.ts"
-import type { Advice, AdviceStatus, Circumstances, StageStatus, Step } from "./advice-types.ts"
+import type {
+  Advice,
+  AdviceStatus,
+  Circumstances,
+  Precaution,
+  StageStatus,
+  Step,
+} from "./advice-types.ts"
 import {
   allowsStandbyLogin,
   isThirdDevice,
@@ -36,7 +43,15 @@ export function advise(status: AdviceStatus, circumstances: Circumstances = {}):
   const { missingScope: scope } = status
   const grants = scope === undefined ? [] : [{ type: "grant-scope", scope } as const]
   const stay = owesResend(status) ? [{ type: "stay-on", devices: [] } as const] : []
-  return { reason, storageProblem, steps, precautions: [...stay, ...grants, ...precautions] }
+  const urgent = precautions.filter((one) => precedesLogin(one, reason))
+  const others = precautions.filter((one) => !urgent.includes(one))
+  return { reason, storageProblem, steps, precautions: [...stay, ...urgent, ...grants, ...others] }
+}
+
+/** An application shows only the first precaution, and a login for a scope needs a quorum. */
+function precedesLogin({ type }: Precaution, reason: Reason | null): boolean {
+  if (type === "stay-near") return reason === "no_quorum"
+  return type === "remove-replaced" || type === "fix-storage"
 }
 
 /** True if the other devices get no new token before this one has made its planned resend. */

@@ -103,3 +103,14 @@ test.each([
 
   expect(warning.endsWith("Not known to be updated: pc1 and pc2.")).toBe(expected)
 })
+
+test.each<[string, Partial<AdviceStatus>, string]>([
+  ["desk storage laptop! >*laptop-2", {}, "remove-replaced"],
+  ["desk storage? >laptop", { storageWitness: "not_found" }, "fix-storage"],
+  ["desk? storage laptop? >*work", { stage: "connecting", cause: "no_quorum" }, "stay-near"],
+  ["desk storage laptop >*work", {}, "grant-scope"],
+  ["desk >*laptop", { fallbackAdvice: "witness" }, "grant-scope"],
+])("with a missing scope, %s with %o is advised %s", (list, changes, code) => {
+  const status = { ...statusOf(list), ...changes, missingScope: "mail" }
+  expect(describeStage(status).advice?.code).toBe(code)
+})
