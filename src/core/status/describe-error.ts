@@ -92,6 +92,12 @@ const ERRORS_OF_LOGIN: ReadonlySet<string> = new Set([
   "TARGET_REFUSED",
 ])
 
+/** Opening that device ends these waits with no login. An error doesn't have its name. */
+const CAUSES_ON_ABSENT_DEVICE: ReadonlySet<string | null | undefined> = new Set([
+  "holder_away",
+  "spent_elsewhere",
+])
+
 /** After these errors the session still waits for a token. */
 const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_TOKEN"])
 
@@ -105,14 +111,18 @@ export function describeError(error: unknown, own: OwnTexts = {}): StageDescript
   const status = known && (statusBehind(known) ?? statusWithSameRemedy(known))
   const actions = status === null ? [] : describeStage(status, own).actions
   const description = { ...describePageError(error, own), actions }
-  const { code = "", problem } = known ?? {}
+  const { code = "", problem, statusCause } = known ?? {}
   const texts = stageTexts("en", own)
   if (problem === "vote_pending")
     return { ...description, detail: null, action: texts.votePending, text: texts.votePending }
-  if (problem === "no_vote") {
-    const action = texts.precautions["stay-near"].replaceAll("{device}", texts.votingDevice)
-    return { ...description, action, text: textOf({ ...description, action }, texts) }
-  }
+  const advising = (action: string): StageDescription => ({
+    ...description,
+    action,
+    text: textOf({ ...description, action }, texts),
+  })
+  if (problem === "no_vote")
+    return advising(texts.precautions["stay-near"].replaceAll("{device}", texts.votingDevice))
+  if (CAUSES_ON_ABSENT_DEVICE.has(statusCause)) return advising(texts.openHolder)
   if (problem === undefined || !Object.hasOwn(texts.storageProblems, problem)) return description
   const failure = describeStorageFailure(problem, texts)
   const title = ERRORS_WHILE_WAITING.has(code) ? texts.titles.storage : description.title

@@ -283,6 +283,7 @@ export const EN_SETUP = {
   },
   notUpdated: "Not known to be updated: {device}.",
   noVoteLeft: "At most seven devices can vote, so remove one of them first.",
+  openHolder: "Open that device.",
   votingDevice: "a device that votes",
   votePending:
     "This device gets its vote when it next meets a device that votes. Have both on at the same time; you needn't ask again.",

@@ -250,6 +250,7 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
   },
   notUpdated: "尚不确定是否已更新：{device}。",
   noVoteLeft: "最多七台设备可以投票，请先移除其中一台。",
+  openHolder: "请打开那台设备。",
   votingDevice: "有投票权的设备",
   votePending: "此设备将在下次连接有投票权的设备时获得投票权。请让两者同时开机，无需再次申请。",
   nextAttempt: "将于 {time} 再次尝试。",

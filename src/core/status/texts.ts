@@ -67,6 +67,8 @@ export interface StageTexts {
   readonly notUpdated?: string
   /** Follows the precaution `stay-near` if no further device can vote. */
   readonly noVoteLeft?: string
+  /** Replaces `open` in an error, which has no names. It follows a detail about one device. */
+  readonly openHolder?: string
   /** Stands for `{device}` of `stay-near` in an error, which has no names. */
   readonly votingDevice?: string
   /** The text of the error if a request for a vote has reached no device that votes. */

@@ -163,3 +163,11 @@ describe("an error in words for people", () => {
     })
   })
 })
+
+test.each(["holder_away", "spent_elsewhere"])(
+  "a wait for %s advises opening that device",
+  (cause) => {
+    const { text } = describeError(errorWith("TIMEOUT", "retryable", cause))
+    expect(text).toMatch(/device.*\. Open that device\.$/)
+  },
+)
