@@ -27,6 +27,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "m0 meets a 502, m1 needs a token, all sleep for three months, m0 logs in, m1 comes home",
   "a wait goes on when the application takes over from its committer":
     "three computers, no storage, m2 logs out offline and shuts down, m1 goes away, m0 has its token rejected, m0 restarts",
+  "a logout stays on the screen while its device catches up":
+    "seed 913590005, three computers, fast storage, m1 logs out offline and shuts down, m0 comes home, m1 loses power with a new token, m2 takes over if that is safe, m2 comes home, m1 logs in",
   "a call waits for the election that brings a login from the storage":
     "seed 229, three computers, m0 comes home, m1 logs out, m2 comes home, all sleep for three months, m0 logs in, m1 logs in, m1 loses power before the response, m2 needs a token",
   "a device that has just started lets the holder connect before it asks for a login":

@@ -111,7 +111,9 @@ export class UserStatus {
     const isFull = shown === "store_full"
     const leftMs = (isFull ? EXPLAIN_MS : SILENT_MS) - this.#gap.run()
     const isShown = (before === "connecting" || before === "relogin") && waitLength !== "brief"
-    const goesOn = isShown && stage === "connecting" && epoch === status.epoch && !status.quorum
+    // A quorum ends every other cause, but only a login ends a logout.
+    const mayHold = shown === "logged_out" || (epoch === status.epoch && !status.quorum)
+    const goesOn = isShown && stage === "connecting" && mayHold
     if (leftMs <= 0 || !(isFull || goesOn) || !mayPassByItself(status)) return cause
     this.#changesIn(leftMs)
     return shown
