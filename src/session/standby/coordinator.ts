@@ -351,9 +351,9 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
 
   #waitsWithoutCluster(): boolean {
     const { shared } = this.#options
-    this.#needsLogin &&= shared.status().stage === "relogin"
+    const needsLogin = this.#needsLogin && shared.status().stage === "relogin"
     // Without a login, calls make no demand.
-    if (!this.#demands.isOverdue && !this.#needsLogin && !this.#isLoggedOut()) return false
+    if (!this.#demands.isOverdue && !needsLogin && !this.#isLoggedOut()) return false
     const { isFullPeer, state } = clusterFacts(shared.status())
     return isFullPeer && state !== "available"
   }
