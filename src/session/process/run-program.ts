@@ -45,9 +45,9 @@ const NEVER_MS = 2 ** 30
  * ```
  *
  * In the application it returns `undefined`, and lets sessions start the refresh worker. In a
- * process that quorate has started, it runs the refresh worker and then exits. In Electron, the
- * main file must be an ES module. In an editor extension it does nothing, because the main file
- * belongs to the editor.
+ * process that quorate has started, it runs the refresh worker or the committer, and then exits. In
+ * Electron, the main file must be an ES module. In an editor extension it does nothing, because the
+ * main file belongs to the editor.
  */
 export function runProgram(): Promise<never> | undefined {
   // An old Node lacks `getCallSites`. `openSession` says which version is needed.
