@@ -8,7 +8,7 @@
  */
 
 import { readFileSync } from "node:fs"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 
 import type { Plugin } from "esbuild"
 
@@ -43,4 +43,32 @@ export function fewChunks(entries: Readonly<Record<string, string>>): Plugin {
       })
     },
   }
+}
+
+interface File {
+  readonly path: string
+  readonly contents: string
+}
+
+const BARE_IMPORT = /^import "(\.[^"]+)";\n/gm
+const NAMED_IMPORT = /^\} from "(\.[^"]+)";$/gm
+
+/**
+ * esbuild makes an entry import each of its chunks directly, and Node asks the file system about
+ * every import. This removes those of chunks that the entry gets through its other imports.
+ */
+export function withoutImpliedImports(files: readonly File[]): readonly File[] {
+  const named = new Map(
+    files.map(({ contents, path }) => [
+      path,
+      [...contents.matchAll(NAMED_IMPORT)].map(([, file = ""]) => join(dirname(path), file)),
+    ]),
+  )
+  return files.map(({ contents, path }) => {
+    const implied = new Set(named.get(path))
+    for (const one of implied) for (const next of named.get(one) ?? []) implied.add(next)
+    const kept = (line: string, file: string): string =>
+      implied.has(join(dirname(path), file)) ? "" : line
+    return { path, contents: contents.replace(BARE_IMPORT, kept) }
+  })
 }

@@ -17,6 +17,7 @@ import { removeFolder } from "../helpers/folders.ts"
 import * as profiles from "../session/profiles.ts"
 import { ROOT } from "../../cluster/programs.ts"
 import { bundled } from "../../scripts/bundle.ts"
+import { withoutImpliedImports } from "../../scripts/few-chunks.ts"
 import { joinCluster } from "../../src/index.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-build-changes-"))
@@ -146,4 +147,14 @@ test("a paired application gets its stored token before libp2p loads, and loads 
     )
     expect(Math.max(...bytes)).toBeLessThan(800_000)
   }
+})
+
+test("an entry doesn't import a chunk again that its other chunks import", () => {
+  const named = (file: string): string => `import {\n  name\n} from "./${file}";\n`
+  const files = [
+    { path: "lib/entry.js", contents: `${named("a.js")}import "./b.js";\nimport "./c.js";\n` },
+    { path: "lib/a.js", contents: named("b.js") },
+  ]
+
+  expect(withoutImpliedImports(files)[0]?.contents).toBe(`${named("a.js")}import "./c.js";\n`)
 })
