@@ -271,10 +271,11 @@ export class ResultBuilder {
     const earlier = earlierRefusals(this.#options.stateMachine.state)
     if (!isOpen || earlier === null || report.refusals !== undefined) return report
     if (serverCodeFromTargetCause(report.cause) !== null) return report
-    if (report.type === "retry-later") return { ...report, ...earlier }
+    if (report.type === "retry-later") return { ...report, refusals: earlier }
     return {
       type: "retry-later",
-      ...earlier,
+      cause: report.cause,
+      refusals: earlier,
       ...retryWaitLogFields({ delayMs: 0 }, this.#options.server.nowMs()),
     }
   }

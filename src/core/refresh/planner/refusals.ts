@@ -114,10 +114,9 @@ function ownReport(
  * Returns what to report if an attempt fails for another reason after a rejection, so that the
  * count isn't lost. Null if there were no rejections.
  */
-export function earlierRefusals({ failureDetails, lastFailure }: ClusterState): Failure | null {
+export function earlierRefusals({ failureDetails }: ClusterState): Refusals | null {
   const refusals = failureDetails?.refusals
-  if (lastFailure === null || refusals === undefined) return null
-  return { cause: lastFailure, refusals: { ...refusals, isOlder: true } }
+  return refusals === undefined ? null : { ...refusals, isOlder: true }
 }
 
 export interface RefusalView {
