@@ -21,7 +21,10 @@ import type { Clock } from "../core/ports/clock.ts"
  * All inputs of a stage except since when the refresh lock is held and callers wait, which is
  * remembered here.
  */
-export type StageInput = Omit<StageView, "callerWait" | "lockSinceMs" | "waitSinceMs" | "wasEnded">
+export type StageInput = Omit<
+  StageView,
+  "callerWait" | "hadToken" | "lockSinceMs" | "waitSinceMs" | "wasEnded"
+>
 
 export interface StageSince extends DerivedStage {
   /** Since when the stage holds, in ms since 1970, even if its cause has changed. */
@@ -59,6 +62,7 @@ export class StatusChanges {
   /** Measures the time since the last sleep, which also ends the wait of a caller. */
   readonly #awake: WaitTimer
   #epoch = 0
+  #hadToken = false
   #lastStage: { readonly stage: Stage; readonly sinceMs: number } | null = null
   /** `sinceMs` is on the monotonic clock. */
   #lock: { readonly number: LockNumber; readonly sinceMs: number } | null = null
@@ -116,6 +120,7 @@ export class StatusChanges {
     const view = {
       ...watched,
       callerWait: this.#callerWait(wallMs),
+      hadToken: this.#hadToken,
       lockSinceMs: wallMs - openMs,
       wasEnded: this.#lastStage?.stage === "relogin",
     }
@@ -123,6 +128,7 @@ export class StatusChanges {
     const derived = deriveStage(
       waitedMs === null ? view : { ...view, waitSinceMs: wallMs - waitedMs },
     )
+    this.#hadToken = derived.stage !== "relogin" && (this.#hadToken || view.state.pair !== null)
     const lastStage = this.#lastStage
     const sinceMs = lastStage?.stage === derived.stage ? lastStage.sinceMs : this.#clock.wallMs()
     this.#lastStage = { stage: derived.stage, sinceMs }

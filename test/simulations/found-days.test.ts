@@ -29,6 +29,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, no storage, m2 logs out offline and shuts down, m1 goes away, m0 has its token rejected, m0 restarts",
   "a logout stays on the screen while its device catches up":
     "seed 913590005, three computers, fast storage, m1 logs out offline and shuts down, m0 comes home, m1 loses power with a new token, m2 takes over if that is safe, m2 comes home, m1 logs in",
+  "a peer's old logout isn't shown while the storage brings the next login":
+    "three computers, m1 sleeps, m2 comes home, m2 logs out, m0 logs in, m1 comes home",
+  "the status names the last attempt's failure, and not an earlier rejection":
+    "m1 meets an unknown error code, two months pass, m1 meets missing metadata",
   "a call waits for the election that brings a login from the storage":
     "seed 229, three computers, m0 comes home, m1 logs out, m2 comes home, all sleep for three months, m0 logs in, m1 logs in, m1 loses power before the response, m2 needs a token",
   "a device that has just started lets the holder connect before it asks for a login":

@@ -59,6 +59,8 @@ export interface StageView {
   readonly expectsQuorum?: boolean | undefined
   /** True if the last stage was `relogin`. Only news of another login then ends it. */
   readonly wasEnded?: boolean | undefined
+  /** True if this member has had a token since its start, and since the last stage `relogin`. */
+  readonly hadToken?: boolean | undefined
   /** True if this member holds the refresh lock, and is resending or will with a quorum. */
   readonly resendsItself?: boolean | undefined
   /** True if this member stopped because its store failed. */
@@ -234,10 +236,12 @@ function canRenew({ mayResend, quorum, refreshesAlone, state, stopped }: StageVi
 }
 
 function startCause(view: StageView): StageCause {
-  const { causeWithoutQuorum, quorum, restored, state } = view
+  const { causeWithoutQuorum, expectsQuorum, hadToken, quorum, restored, state } = view
   if (restored === true) return "restored"
+  // A peer that has just told this member of a logout may have missed the next login.
+  const mayBeOldNews = hadToken === true && expectsQuorum === true
   // The user sees this at once. Callers still wait, because a quorum may bring a newer login.
-  if (view.endedOnDisk?.() === "logged_out") return "logged_out"
+  if (!mayBeOldNews && view.endedOnDisk?.() === "logged_out") return "logged_out"
   // A device that is alone decides in a moment, and others may have to be started first.
   const usual = state.members.length > 1 ? "no_quorum" : "starting"
   return quorum ? "starting" : (causeWithoutQuorum ?? usual)
