@@ -72,6 +72,12 @@ interface WaitStatus {
   readonly inDoubtSince: number | null
 }
 
+/** True if {@link shouldFailFast} can end a call because of this cause in the log. */
+export function mayFailFast(cause: StageCause): boolean {
+  if (cause === null) return false
+  return permanentFailureOf(cause) !== null || reasonOf("connecting", cause) === "busy"
+}
+
 /** Returns true if no token will come before `untilMs`, in ms since 1970. */
 export function shouldFailFast(status: WaitStatus, untilMs: number): boolean {
   const { cause, holder, inDoubtSince, leader, nextAttemptAt } = status

@@ -23,7 +23,7 @@ import {
 } from "../../core/ports/coordinator.ts"
 import { REFRESH_LIMIT_WINDOW_MS } from "../../core/refresh/state/refresh-limit.ts"
 import { advisesNewLogin } from "../../core/status/actions.ts"
-import { needsLoginFirst, permanentFailureOf } from "../../core/status/fail-fast.ts"
+import { mayFailFast, needsLoginFirst } from "../../core/status/fail-fast.ts"
 import { callListener } from "../call-listener.ts"
 import {
   checkGetTokenOptions,
@@ -322,6 +322,6 @@ function mayFailFromOldState(status: ClusterStatus): boolean {
   return (
     needsLoginFirst(status) ||
     cause === "app_outdated" ||
-    (storageWitness !== undefined && permanentFailureOf(cause) !== null)
+    (storageWitness !== undefined && mayFailFast(cause))
   )
 }
