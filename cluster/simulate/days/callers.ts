@@ -43,9 +43,14 @@ export async function call(
     const verdict = judged.failed(result)
     day.count("excused calls")
     day.count(`no token because ${mainReasonOf(judged.excuses)}`)
+    const { banner: atFailure, status: before } = day.screenOf(device)
     await home.runFor(REPORT_MS)
     day.report(verdict())
-    day.report(statuses.failed(name, day.screenOf(device).banner, result))
+    // If a new pair has come since, the banner must have agreed with the error when that came.
+    const { epoch, generation } = day.screenOf(device).status
+    const isOver =
+      atFailure.stage === "relogin" && (epoch > before.epoch || generation > before.generation)
+    day.report(statuses.failed(name, isOver ? atFailure : day.screenOf(device).banner, result))
     const { cause } = day.screenOf(device).banner
     if ((cause === "logged_out" || cause === "removed") && day.tokenFileOf(device)?.content)
       day.report(`rule 4: the token file of ${name} outlasts the login`)
