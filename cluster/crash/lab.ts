@@ -130,7 +130,8 @@ export class Lab {
   /** Finds files that don't belong to the profile, and secrets in clear text. */
   #litter(): string | null {
     const { path, ...files } = this.directory
-    const known = Object.values(files).map((file) => String(file).slice(path.length + 1))
+    const names = Object.values(files).map((file) => String(file).slice(path.length + 1))
+    const known = [...names, ".gitignore"]
     for (const name of readdirSync(path)) {
       if (!known.includes(name.replace(/-(?:wal|shm|journal)$/, "")))
         return `${name} was left behind`
