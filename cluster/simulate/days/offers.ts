@@ -5,6 +5,7 @@ import { advise } from "../../../src/core/status/advice.ts"
 import { whenAlone } from "../../../src/core/status/alone.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Device } from "../availability/device.ts"
+import type { Household } from "../availability/household.ts"
 import { codeOf, needNewToken, needToken, works } from "./callers.ts"
 import { logIn, TAKEOVER_MS } from "./commands.ts"
 import { HOLDER_AWAY, NO_QUORUM } from "./excuses.ts"
@@ -105,7 +106,7 @@ function press(
     case "take-over":
       return session.takeOver()
     case "recover":
-      return session.recover()
+      return recoverWhereTold(home, device)
     case "remove":
       return Promise.all(members.map((id) => session.removeMember(id)))
     case "retry":
@@ -114,6 +115,16 @@ function press(
     case "vote":
       throw new Error(`${device.name} is set up, and is told to ${type}`)
   }
+}
+
+/** The result may name another device, on which the user then presses the same button. */
+async function recoverWhereTold(home: Household, device: Device): Promise<void> {
+  const { best, type } = await device.application.session.recover()
+  const other = home.devices.find(({ isOn, member }) => isOn && member.id === best)
+  if (type === "elsewhere") await other?.application.session.recover()
+  // The simulated network knows members by their IDs, which change as each one rejoins.
+  for (const afterMs of [1_000, 10_000, 20_000])
+    home.world.scheduler.schedule(home.nowMs + afterMs, () => home.connect())
 }
 
 async function getsToken(day: OrdinaryDay, device: Device): Promise<boolean> {

@@ -82,7 +82,10 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   }
   const able = survivors.filter(({ id }) => isFull(id) && !(id === self && waitsToRejoin))
   const best = able.toSorted(furthestFirst)[0] ?? own
-  const hasQuorum = isQuorum(voters, (id) => answers.has(id) || (id === self && !waitsToRejoin))
+  const haveAnswered = isQuorum(voters, (id) => answers.has(id) || (id === self && !waitsToRejoin))
+  // A longer log may have other voters, so only a commit shows that these can still decide.
+  const mayHaveChanged = !waitsToRejoin && isFurther(best, own)
+  const hasQuorum = haveAnswered && (!mayHaveChanged || (await views.tryConfirm()))
   // A device that joined while this one was away has the login, and would lose it.
   const caller = trust.unknownPeers.callers.find(
     (id) => !waitsToRejoin || answers.get(id)?.isFull !== false,
