@@ -106,7 +106,10 @@ export class TokenRenewal {
   }
 
   #noteOrigin(token: CurrentToken): void {
-    const isOlderThanCall = wasIssuedBefore(token, this.#startedAtUptimeMs)
+    // After a removal, this member may only have encrypted the same tokens with the new keys.
+    const isSame = token.accessToken === this.#replaced?.accessToken
+    const dated = isSame ? { ...token, refreshedHere: false } : token
+    const isOlderThanCall = wasIssuedBefore(dated, this.#startedAtUptimeMs)
     // A process that was up to date may share a refresh that was already in progress.
     this.#predatesCall = this.#force
       ? (this.#isCatchingUp || this.#mayLagUnnoticed) && isOlderThanCall === true
