@@ -95,8 +95,9 @@ export class UserStatus {
     stage,
     storageWitness,
   }: ClusterStatus): boolean {
-    const wasWell = this.#last?.stage === "ready" && this.#last.cause === null
-    const isAsking = storageWitness === "ok" && holder === null && nextAttemptAt === null
+    const wasWell = this.#last?.cause === null && this.#last.holder === null
+    const isDue = nextAttemptAt === null || nextAttemptAt < this.#clock.wallMs() + SILENT_MS
+    const isAsking = storageWitness === "ok" && holder === null && isDue
     return wasWell && isAsking && stage === "connecting" && permanentFailureOf(cause) !== null
   }
 
