@@ -33,6 +33,18 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, m1 sleeps, m2 comes home, m2 logs out, m0 logs in, m1 comes home",
   "the status names the last attempt's failure, and not an earlier rejection":
     "m1 meets an unknown error code, two months pass, m1 meets missing metadata",
+  "a call doesn't fail because of a Retry-After that another device has got past":
+    "seed 724100417, fast storage, m0 meets a 429, m1 follows the advice, m0 loses power, m0 loses power with a new token, m1 waits for the recovery",
+  "a recovery isn't called needless because of voters that have changed since":
+    "seed 724100384, three computers, no storage, all sleep for three months, m1 needs a token, m0 logs out, m0 accepts the first risk",
+  "a device can leave right after the start that commits its last refresh":
+    "fast storage, m0 loses power with a new token, m1 needs a token, m0 leaves",
+  "a device can leave if another one has ended its in-doubt refresh":
+    "fast storage, m0 meets a 502, m0 sleeps, m1 logs out, m0 leaves",
+  "an idle device that begins a refresh doesn't show a rejection that is over":
+    "seed 724100759, one grant, five minutes pass, m1 meets unauthorized_client, m1 shuts down, two hours pass, m1 confirms a safe takeover after the other lost power",
+  "a rejected token that was only encrypted again doesn't end the wait":
+    "fast storage, m0 loses power with a new token, m1 leaves, m0 has its token rejected",
   "a call waits for the election that brings a login from the storage":
     "seed 229, three computers, m0 comes home, m1 logs out, m2 comes home, all sleep for three months, m0 logs in, m1 logs in, m1 loses power before the response, m2 needs a token",
   "a device that has just started lets the holder connect before it asks for a login":

@@ -72,6 +72,8 @@ export class Obstacles {
   /** When each device had its first caller since the last request. An idle one reads nothing. */
   readonly #firstCallAtMs = new Map<string, number>()
   #request: Request | null = null
+  /** The in-doubt request at each device's removal. The device can't read how that has ended. */
+  readonly #inDoubtAtRemoval = new Map<string, Request | null>()
   /** The failures since the last success, and until when each may delay the next attempt. */
   readonly #failures = new Map<ServerFailure, number>()
   #failedRequests = 0
@@ -102,6 +104,9 @@ export class Obstacles {
       if (facts.isRunning(device)) this.#running.set(device, this.#running.get(device) ?? nowMs)
       else this.#running.delete(device)
       if (facts.quitAtMs(device) !== null) this.#withoutCaller.add(device)
+      if (facts.isMember(device)) this.#inDoubtAtRemoval.delete(device)
+      else if (!this.#inDoubtAtRemoval.has(device))
+        this.#inDoubtAtRemoval.set(device, request && this.#isInDoubt(request) ? request : null)
     }
     if (request !== null && nowMs >= this.#actsAtMs(request.device, request.atMs + COMMIT_MS))
       request.isCommitted = true
@@ -255,6 +260,8 @@ export class Obstacles {
     if (!facts.isMember(device)) excuses.push(EXCUSE.REMOVED)
     else if (this.#loggedOutDevices.has(device)) excuses.push(EXCUSE.LOGGED_OUT)
     if (!facts.hasQuorum(device)) excuses.push(EXCUSE.NO_QUORUM)
+    const lastSeenMs = this.#inDoubtAtRemoval.get(device)?.atMs ?? Infinity
+    if (facts.nowMs() >= lastSeenMs + STUCK_MS) excuses.push(EXCUSE.STUCK)
     if (this.#hasEnded(device)) excuses.push(EXCUSE.ENDED)
     const newest = this.#judge.newest()
     for (const token of [newest, this.#committing]) {
