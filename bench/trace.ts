@@ -16,7 +16,9 @@ const PROGRAM = join(import.meta.dirname, "trace-program.ts")
 
 /** Each step begins where the one before it ends. */
 const STEPS = [
-  "The demand reaches the member, which plans and signs the lock entry",
+  "The demand reaches the member, which plans the refresh",
+  "Sync: the note of the intended lock in the journal",
+  "The member signs the lock entry",
   "Sync: the lock entry in the log",
   "The member applies the entry, and passes the request to the worker",
   "Sync: the intent in the journal",
@@ -70,7 +72,7 @@ function parseSyncs(log: string): Sync[] {
   })
 }
 
-/** @throws Error if one of the three syncs is missing, or ended too late to protect anything. */
+/** @throws Error if one of the four syncs is missing, or ended too late to protect anything. */
 function durationsOf(refresh: TracedRefresh, syncs: readonly Sync[]): readonly number[] {
   const { askedAt, receivedAt, requestAt, responseAt } = refresh
   const syncOf = (file: string, from: number, until: number): readonly number[] => {
@@ -80,10 +82,13 @@ function durationsOf(refresh: TracedRefresh, syncs: readonly Sync[]): readonly n
     if (sync === undefined) throw new Error(`${file} was not synced in time`)
     return [sync.startedAt, sync.endedAt]
   }
+  const lock = syncOf("state.db-wal", askedAt, requestAt)
+  const [lockFrom = NaN, lockUntil = NaN] = lock
   const times = [
     askedAt,
-    ...syncOf("state.db-wal", askedAt, requestAt),
-    ...syncOf("courier.db-wal", askedAt, requestAt),
+    ...syncOf("courier.db-wal", askedAt, lockFrom),
+    ...lock,
+    ...syncOf("courier.db-wal", lockUntil, requestAt),
     requestAt,
     responseAt,
     ...syncOf("state.db-wal", requestAt, receivedAt),
