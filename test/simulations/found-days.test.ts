@@ -31,8 +31,6 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 913590005, three computers, fast storage, m1 logs out offline and shuts down, m0 comes home, m1 loses power with a new token, m2 takes over if that is safe, m2 comes home, m1 logs in",
   "a peer's old logout isn't shown while the storage brings the next login":
     "three computers, m1 sleeps, m2 comes home, m2 logs out, m0 logs in, m1 comes home",
-  "the status names the last attempt's failure, and not an earlier rejection":
-    "m1 meets an unknown error code, two months pass, m1 meets missing metadata",
   "a call doesn't fail because of a Retry-After that another device has got past":
     "seed 724100417, fast storage, m0 meets a 429, m1 follows the advice, m0 loses power, m0 loses power with a new token, m1 waits for the recovery",
   "a recovery isn't called needless because of voters that have changed since":

@@ -15,14 +15,12 @@ export interface Refusals {
   readonly reason: RefusalReason
   /** Short names of the networks from which the rejected requests came, the last one first. */
   readonly networks: readonly string[]
-  /**
-   * True if the newest attempt failed for another reason, such as a lost connection. The cause is
-   * then that reason. Releases up to 0.9.0 repeat the cause of the last rejection instead.
-   */
+  /** True if the newest attempt failed for another reason, such as a lost connection. */
   readonly isOlder: boolean
 }
 
 export interface FailureDetails {
+  /** If this is set, the cause is that of the newest rejection. */
   readonly refusals?: Refusals | undefined
   /**
    * The delay that the server has asked for in `Retry-After`, if no `delayMs` can express it. The
@@ -47,5 +45,5 @@ export function causeForDisplay(
   cause: CauseCode | null,
   { refusals }: FailureDetails = {},
 ): CauseCode | null {
-  return refusals === undefined || refusals.isOlder ? cause : `refused_${refusals.reason}_${cause}`
+  return refusals === undefined ? cause : `refused_${refusals.reason}_${cause}`
 }

@@ -271,11 +271,10 @@ export class ResultBuilder {
     const earlier = earlierRefusals(this.#options.stateMachine.state)
     if (!isOpen || earlier === null || report.refusals !== undefined) return report
     if (serverCodeFromTargetCause(report.cause) !== null) return report
-    if (report.type === "retry-later") return { ...report, refusals: earlier }
+    if (report.type === "retry-later") return { ...report, ...earlier }
     return {
       type: "retry-later",
-      cause: report.cause,
-      refusals: earlier,
+      ...earlier,
       ...retryWaitLogFields({ delayMs: 0 }, this.#options.server.nowMs()),
     }
   }

@@ -114,9 +114,10 @@ function ownReport(
  * Returns what to report if an attempt fails for another reason after a rejection, so that the
  * count isn't lost. Null if there were no rejections.
  */
-export function earlierRefusals({ failureDetails }: ClusterState): Refusals | null {
+export function earlierRefusals({ failureDetails, lastFailure }: ClusterState): Failure | null {
   const refusals = failureDetails?.refusals
-  return refusals === undefined ? null : { ...refusals, isOlder: true }
+  if (lastFailure === null || refusals === undefined) return null
+  return { cause: lastFailure, refusals: { ...refusals, isOlder: true } }
 }
 
 export interface RefusalView {

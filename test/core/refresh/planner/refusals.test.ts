@@ -89,7 +89,7 @@ describe("attempts after a rejection that says nothing against the refresh token
   test("a forced refresh after a network failure only waits for that failure's backoff", () => {
     let now = LOGGED_IN
     for (let times = 0; times < 6; times += 1) now = refused(now, END_MS)
-    const offline = { ...now, failureDetails: { refusals: earlierRefusals(now)! } }
+    const offline = { ...now, failureDetails: earlierRefusals(now) ?? {} }
     const view = { force: true, nowMs: END_MS + 5_000, pausedUntilMs: END_MS + 6_000 }
 
     expect(untilMs(offline, view)).toBe(END_MS + 6_000)
@@ -131,11 +131,10 @@ describe("attempts after a rejection that says nothing against the refresh token
   test("an attempt that never reached the server does not reset the count", () => {
     const twice = refused(refused(LOGGED_IN, END_MS), END_MS + HOUR_MS)
     const kept = earlierRefusals(twice)
-    const offline = { ...twice, failureDetails: { refusals: kept! }, retry: null }
+    const offline = { ...twice, failureDetails: kept ?? {}, retry: null }
 
     expect(earlierRefusals({ ...LOGGED_IN, lastFailure: "ECONNREFUSED" })).toBeNull()
-    expect(kept?.attempts).toBe(3)
-    expect(causeForDisplay("ECONNREFUSED", offline.failureDetails)).toBe("ECONNREFUSED")
+    expect(kept?.refusals?.attempts).toBe(3)
     expect(refused(offline, END_MS + 2 * HOUR_MS).failureDetails?.refusals?.attempts).toBe(4)
   })
 
