@@ -72,10 +72,8 @@ interface WaitStatus {
   readonly inDoubtSince: number | null
 }
 
-/** True if {@link shouldFailFast} can end a call because of this cause in the log. */
-export function mayFailFast(cause: StageCause): boolean {
-  if (cause === null) return false
-  return permanentFailureOf(cause) !== null || reasonOf("connecting", cause) === "busy"
+export function isServerBusy(cause: StageCause): boolean {
+  return cause !== null && reasonOf("connecting", cause) === "busy"
 }
 
 /** Returns true if no token will come before `untilMs`, in ms since 1970. */
@@ -86,7 +84,7 @@ export function shouldFailFast(status: WaitStatus, untilMs: number): boolean {
   // Without a leader, what this member knows may be old.
   if (cause === null || leader === null || isUnderWay) return false
   const isLate = nextAttemptAt !== null && nextAttemptAt > untilMs
-  if (reasonOf("connecting", cause) === "busy") return isLate
+  if (isServerBusy(cause)) return isLate
   return permanentFailureOf(cause) !== null && (isLate || nextAttemptAt === null)
 }
 

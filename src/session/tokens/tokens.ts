@@ -23,7 +23,7 @@ import {
 } from "../../core/ports/coordinator.ts"
 import { REFRESH_LIMIT_WINDOW_MS } from "../../core/refresh/state/refresh-limit.ts"
 import { advisesNewLogin } from "../../core/status/actions.ts"
-import { mayFailFast, needsLoginFirst } from "../../core/status/fail-fast.ts"
+import { isServerBusy, needsLoginFirst, permanentFailureOf } from "../../core/status/fail-fast.ts"
 import { callListener } from "../call-listener.ts"
 import {
   checkGetTokenOptions,
@@ -157,7 +157,10 @@ export class TokenSession {
     if (mode === "cached-only") throw noValidToken()
     const best = token && bestTokenWhileRateLimited(token, leftMs, requirement, clock)
     const status = coordinator.status()
-    const mayBeOld = best !== null && mayHoldFromOldState(best, status, clock.wallMs())
+    const mayBeOld =
+      best === null
+        ? mayPauseFromOldState(status)
+        : mayHoldFromOldState(best, status, clock.wallMs())
     if (!isConfirmed && (mayBeOld || mayFailFromOldState(status)))
       return this.#getAfter(options, (wait) => this.#feed.readStore(wait))
     this.#throwIfRefreshCannotHelp(requirement.force)
@@ -316,12 +319,17 @@ function mayHoldFromOldState(held: Token, status: ClusterStatus, wallMs: number)
   return status.cause !== null || (held.refreshableAt ?? 0) > wallMs + REFRESH_LIMIT_WINDOW_MS
 }
 
+/** True if a `Retry-After` may end the call, although another device has got past it. */
+function mayPauseFromOldState({ cause, storageWitness }: ClusterStatus): boolean {
+  return storageWitness !== undefined && isServerBusy(cause)
+}
+
 /** True if the call would fail at once, although another device may have ended the problem. */
 function mayFailFromOldState(status: ClusterStatus): boolean {
   const { cause, storageWitness } = status
   return (
     needsLoginFirst(status) ||
     cause === "app_outdated" ||
-    (storageWitness !== undefined && mayFailFast(cause))
+    (storageWitness !== undefined && permanentFailureOf(cause) !== null)
   )
 }
