@@ -105,6 +105,8 @@ describe("a member that leaves", () => {
 
   test("a member that may be sending the refresh token cannot leave", async () => {
     const cluster = await Cluster.loggedIn()
+    // `leave` waits a few seconds for the response.
+    cluster.world.setRoute({ slowMs: 25_000 })
     cluster.demand(1, true)
     await cluster.until("a lock is open", () => cluster.status(0).holder !== null)
     const holder = cluster.members.findIndex(({ id }) => id === cluster.status(0).holder)
