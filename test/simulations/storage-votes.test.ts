@@ -238,3 +238,27 @@ test("a release that can't count the votes isn't admitted", async () => {
     hint: expect.stringContaining("0.10.0"),
   })
 })
+
+test.for([0, 14_000])(
+  "the others go on if a slow storage, out for %i ms, has only the removed leader's write",
+  async (outageMs) => {
+    const apart = await optedIn(3)
+    const { home, storage } = apart
+    await apart.meet()
+    const leaver = home.devices.find((one) => one.status().role === "leader")!
+    const [other, absent] = home.devices.filter((one) => one !== leaver)
+    apart.off(absent!)
+    const backAtMs = home.nowMs + outageMs
+    storage.callMs = 4_000
+    storage.fault = () => (home.nowMs < backAtMs ? "request lost" : null)
+    await apart.run(leaver, "leave", {}).catch(() => {})
+    await home.runFor(60_000)
+    expect(other!.status().members.map(({ id }) => id)).not.toContain(leaver.member.id)
+
+    storage.callMs = 100
+    apart.off(leaver)
+    await home.runFor(2 * HOUR_MS)
+    expect(await apart.getsToken(other!)).toBe(true)
+    expect(await failuresAlone(apart, [absent!, other!])).toEqual([])
+  },
+)

@@ -334,6 +334,8 @@ export interface RaftStatus {
   readonly lastTerm: Term
   readonly snapshotIndex: Index
   readonly config: Config
+  /** The configuration at `commit`. It differs from `config` while a change is undecided. */
+  readonly committedConfig: Config
   /**
    * True if a majority is connected as far as this node knows, and none of those nodes has left a
    * message unanswered for an election timeout. It is a hint for users and for timing. Never use it

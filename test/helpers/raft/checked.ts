@@ -46,6 +46,7 @@ export function nodeView(
     lastTerm: memory.entries.at(-1)?.term ?? memory.snapshot.term,
     snapshotIndex: memory.snapshot.index,
     config,
+    committedConfig: memory.snapshot.config,
     quorum: false,
     leaderSeenAt: null,
     isTransferring: false,

@@ -120,6 +120,7 @@ test("after a sleep the log counts as current when the leader has answered and i
     lastTerm: 0,
     snapshotIndex: 0,
     config: { voters: ["a", "b", "c"], learners: [] },
+    committedConfig: { voters: ["a", "b", "c"], learners: [] },
     quorum: true,
     leaderSeenAt: own.nowMs(),
     isTransferring: false,
