@@ -80,6 +80,34 @@ test("a member that sleeps unnoticed does not keep the time of a message that wa
   expect(second - first).toBeGreaterThan(48_000)
 })
 
+test.for(["never", "after the messages"])(
+  "a member that hears of its sleep %s does not serve a token by the time of an old message",
+  async (when) => {
+    const cluster = new Cluster({
+      clocks: Array.from({ length: 3 }, () => ({ skewMs: 0, drift: 0, countsSleep: true })),
+    })
+    for (const member of cluster.members) member.start()
+    await cluster.runFor(MINUTE_MS)
+    const sleeper = cluster.members.findIndex((_, at) => cluster.status(at).role === "follower")
+    const [first, second] = [(sleeper + 1) % 3, (sleeper + 2) % 3]
+    cluster.member(sleeper).sleep()
+    await cluster.login(first)
+    await cluster.runFor(30_000)
+    cluster.demand(second, true)
+    await cluster.runFor(MINUTE_MS)
+
+    cluster.member(sleeper).wake()
+    if (when !== "never") {
+      await cluster.until("the time is set back", () => cluster.status(sleeper).clockOffsetMs! < 0)
+      cluster.at(sleeper).resume()
+    }
+    await cluster.runFor(1_000)
+
+    const errorMs = cluster.status(sleeper).expiresAt! - cluster.status(second).expiresAt!
+    expect(Math.abs(errorMs)).toBeLessThan(3_000)
+  },
+)
+
 test("a token that an idempotent server has kept is not used for another API while a duplicate may arrive", async () => {
   const notes = { resource: "https://notes.example" }
   const sentAtMs: number[] = []

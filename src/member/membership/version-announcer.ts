@@ -5,6 +5,7 @@
  */
 
 import type { Transport } from "../../core/ports/transport.ts"
+import { PEER_CLOCK_ERROR_MS } from "../../core/refresh/timings.ts"
 import type { MemberId, PeerMessage, Epoch } from "../../core/refresh/types.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -76,13 +77,14 @@ export class VersionAnnouncer {
   received(from: MemberId, message: Extract<PeerMessage, { type: "newest" }>): boolean {
     const { peers, stateMachine, server, sleep, transport, trust } = this.#options
     peers.newest(from, message)
-    // After a sleep, a message may be as old as the sleep was long.
-    if (message.serverMs === null || sleep.justWoke || !trust.believes(from)) return false
-    const beforeMs = server.nowMs()
+    if (message.serverMs === null || !trust.believes(from)) return false
+    // After a sleep, a message may be as old as the sleep was long. It can only show that it is
+    // later than this member thinks.
+    if (sleep.justWoke && message.serverMs <= server.nowMs() + PEER_CLOCK_ERROR_MS) return false
     if (!server.acceptPeerTime(message.serverMs)) return false
-    // An idle member can miss a sleep, and would then set its clock back by the age of the message.
-    // A peer responds to `survey` with its current time, which corrects that.
-    if (message.serverMs < beforeMs) transport.send(from, { type: "survey" })
+    // The time may be too early by the age of the message: an idle member can miss a sleep, or hear
+    // of it late. A peer responds to `survey` with its current time, which corrects that.
+    transport.send(from, { type: "survey" })
     stateMachine.tokens.timeChanged()
     return stateMachine.tokens.current !== null
   }
