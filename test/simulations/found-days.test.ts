@@ -41,6 +41,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "fast storage, m0 meets a 502, m0 sleeps, m1 logs out, m0 leaves",
   "an idle device that begins a refresh doesn't show a rejection that is over":
     "seed 724100759, one grant, five minutes pass, m1 meets unauthorized_client, m1 shuts down, two hours pass, m1 confirms a safe takeover after the other lost power",
+  "a device shows why its attempt has failed, and not an earlier rejection":
+    "m1 meets an unknown error code, two months pass, m1 meets missing metadata",
   "a rejected token that was only encrypted again doesn't end the wait":
     "fast storage, m0 loses power with a new token, m1 leaves, m0 has its token rejected",
   "a call waits for the election that brings a login from the storage":

@@ -6,10 +6,7 @@
 
 import { omitUndefined } from "../../core/base/defined.ts"
 import { isQuorateError } from "../../core/base/errors.ts"
-import {
-  serverCodeFromTargetCause,
-  targetRejectionCause,
-} from "../../core/oauth/answers/refused-target.ts"
+import { targetRejectionCause } from "../../core/oauth/answers/refused-target.ts"
 import {
   BOT_CHALLENGE_CAUSE,
   clockOffsetOf,
@@ -18,11 +15,7 @@ import {
 import { parseHttpDate } from "../../core/oauth/dates.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { CauseCode, Exchange, Outcome, TokenResponse } from "../../core/oauth/types.ts"
-import {
-  earlierRefusals,
-  type RefreshRejection,
-  refusalReport,
-} from "../../core/refresh/planner/refusals.ts"
+import { type RefreshRejection, refusalReport } from "../../core/refresh/planner/refusals.ts"
 import { isResent, type SendCount } from "../../core/refresh/send-count.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import {
@@ -258,25 +251,8 @@ export class ResultBuilder {
   }
 
   report(lock: RefreshLock, reported: Report): ReportEntry {
-    const report = withLoggableDelay(this.#withRefusals(reported))
+    const report = withLoggableDelay(reported)
     return { type: "report", lock: lock.number, holder: this.#options.self, report }
-  }
-
-  /**
-   * Keeps the count of rejections if an attempt fails for another reason, so that the next
-   * rejection doesn't start from one again.
-   */
-  #withRefusals(report: Report): Report {
-    const isOpen = report.type === "unspent" || report.type === "retry-later"
-    const earlier = earlierRefusals(this.#options.stateMachine.state)
-    if (!isOpen || earlier === null || report.refusals !== undefined) return report
-    if (serverCodeFromTargetCause(report.cause) !== null) return report
-    if (report.type === "retry-later") return { ...report, ...earlier }
-    return {
-      type: "retry-later",
-      ...earlier,
-      ...retryWaitLogFields({ delayMs: 0 }, this.#options.server.nowMs()),
-    }
   }
 
   /**

@@ -139,7 +139,7 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   const refusals = state.failureDetails?.refusals
   const { pair } = state
   if (refusals === undefined || pair === null) return null
-  const { attempts, isOlder, reason } = refusals
+  const { isOlder, reason } = refusals
   const { force, network, nowMs, pausedUntilMs } = view
   const expiredMs = expiresAtMs(pair) + AFTER_TOKEN_END_MS
   const endMs = isRetriedBeforeExpiry(state) ? Math.min(pausedUntilMs, expiredMs) : expiredMs
@@ -150,8 +150,11 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   if (reason !== "early" && isOtherNetwork(refusals, network))
     return isOlder || refusals.networks.length > 1 ? pausedUntilMs : -Infinity
   if (force) return Math.max(endMs, forcedMs())
-  const isDaily = attempts - FIRST_ATTEMPT_AFTER_EXPIRY >= BACKOFF_MS[reason].length
-  return Math.max(endMs, pausedUntilMs + (isDaily ? DAY_MS - HOUR_MS : 0))
+  return Math.max(endMs, pausedUntilMs + (isRetriedDaily(refusals) ? DAY_MS - HOUR_MS : 0))
+}
+
+export function isRetriedDaily({ attempts, reason }: Refusals): boolean {
+  return attempts - FIRST_ATTEMPT_AFTER_EXPIRY >= BACKOFF_MS[reason].length
 }
 
 /**
