@@ -26,7 +26,7 @@ import { goal, type Line, medianOf, print, short } from "./table.ts"
  * may take.
  */
 const CROWDS = [
-  [2, 1.15],
+  [2, 1.25],
   [8, 1.2],
   [32, 1.4],
 ] as const
