@@ -1,9 +1,10 @@
 import { expect, test } from "vitest"
 
+import { Account, type AccountOptions } from "../examples/desktop/account.ts"
 import { hintFor, type Seen } from "../examples/desktop/slint/demo/guide.ts"
 import { historyAfter } from "../examples/desktop/token-view.ts"
 import { type View, viewOf, type ViewInput } from "../examples/desktop/view.ts"
-import type { ClusterStatus } from "../src/index.ts"
+import type { ClusterStatus, Session } from "../src/index.ts"
 import { INITIAL_CLUSTER_STATUS } from "../src/io/wire/status-fields.ts"
 
 const NAMES = ["Laptop", "Desktop", "Studio"]
@@ -78,4 +79,13 @@ test.each<[Partial<ClusterStatus>, string, string]>([
   )
 
   expect(hintFor(devices).title).toBe(title)
+})
+
+test("a recovery that has to be made elsewhere names that device", async () => {
+  const account = new Account({} as AccountOptions, () => {})
+  const recover = async () => ({ type: "elsewhere", best: "Laptop" })
+  account.session = { recover, status: () => READY } as unknown as Session
+  account.run("recover")
+  await expect.poll(() => account.state.task).toBe(null)
+  expect(account.state.error?.text).toBe("Recover on Laptop instead, because it has newer data.")
 })

@@ -65,7 +65,7 @@ export class Account {
     this.#cancel = new AbortController()
     this.#update({ task, error: null })
     this.#running = this.#perform(task, value, this.#cancel.signal)
-      .then(() => null, describeError)
+      .then(() => this.state.error, describeError)
       .then((error) =>
         this.#update({ task: null, code: null, error: error?.silent ? null : error }),
       )
@@ -129,10 +129,20 @@ export class Account {
       case "take-over":
         return session.takeOver()
       case "recover":
-        return session.recover()
+        return this.#recover(session)
       case "retry":
         return session.getToken({ mode: "force", failFast: true, signal })
     }
+  }
+
+  /** Only the device with the newest data may recover the cluster. */
+  async #recover(session: Session): Promise<void> {
+    const { best, type } = await session.recover()
+    if (type !== "elsewhere") return
+    const name = session.status().members.find(({ id }) => id === best)?.name ?? "another device"
+    const text = `Recover on ${name} instead, because it has newer data.`
+    const title = "Nothing was changed"
+    this.#update({ error: { silent: false, title, text, detail: null, action: text, actions: [] } })
   }
 
   async #open(more: Pick<SessionOptions, "signal" | "ticket">): Promise<void> {
