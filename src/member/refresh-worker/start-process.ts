@@ -11,6 +11,7 @@
 import type { ChildProcess } from "node:child_process"
 import { existsSync } from "node:fs"
 import type { Socket } from "node:net"
+import type { Writable } from "node:stream"
 import { fileURLToPath } from "node:url"
 import {
   runAsNodeArguments,
@@ -125,9 +126,10 @@ export function startDetached(
   })
   child.unref()
   if (input !== undefined) {
-    const stdin = child.stdin as Socket
+    // On Bun this stream is no socket.
+    const stdin = child.stdin as Writable & Partial<Pick<Socket, "unref">>
     stdin.on("error", () => {}).end(input)
-    stdin.unref()
+    stdin.unref?.()
   }
   // A failed start doesn't have to be handled here, because callers check what the process does.
   return child.on("error", () => {})
