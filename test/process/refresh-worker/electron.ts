@@ -24,10 +24,10 @@ export function packaged(directory: string, main: string, runsAsNode: boolean = 
   // Electron reads the type of the process before it runs any code. Its relauncher expects the type
   // as the first argument.
   const asNode = `[ "$ELECTRON_RUN_AS_NODE" ] && exec '${process.execPath}' "$@"`
-  const script = `#!/bin/sh
+  const script = `#!/usr/bin/env bash
 ${runsAsNode ? asNode : ""}
 case " $* " in *" --type=relauncher "*) exit 1 ;; esac
-exec ${run.join(" ")} "$0" '${main}' "$@"
+exec -a "$0" ${run.join(" ")} "$0" '${main}' "$@"
 `
   writeFileSync(executable, script, { mode: 0o755 })
   writeFileSync(`${executable}.windows`, "")
