@@ -7,7 +7,7 @@
  * start.
  */
 
-import { existsSync } from "node:fs"
+import { existsSync, writeFileSync } from "node:fs"
 import type { Socket } from "node:net"
 import { setImmediate as nextLoopPass, setTimeout as pause } from "node:timers/promises"
 import { InvariantError } from "../../core/base/assert.ts"
@@ -23,7 +23,6 @@ import type { Journal } from "../../core/ports/refresh-worker.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { PreopenedConnection } from "../../core/ports/token-endpoint.ts"
 import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
-import { hasUnmarkedResponse } from "./compat/unmarked-response.ts"
 import {
   encodePipeMessage,
   type FromRefreshWorker,
@@ -45,6 +44,7 @@ import {
   startDetached,
   WITH_HANDOVER,
 } from "./start-process.ts"
+import { hasUnmarkedResponse } from "./unmarked-response.ts"
 
 /**
  * Wait this long for the lock, in ms, because a process that judges a record holds it for a moment.
@@ -109,8 +109,8 @@ class RefreshWorkerLoop {
   #grant: (isGranted: boolean) => void = () => {}
   #isLeaving = false
   #hadSigterm = false
-  /** The attempt that last got a response. */
-  #last: AttemptKey | null = null
+  /** See {@link hasUnmarkedResponse}. */
+  #unmarked: AttemptKey | null = null
   /** The file that exists while the device owes the cluster something (`lock-watch.ts`). */
   #marker: string | null = null
 
@@ -169,8 +169,12 @@ class RefreshWorkerLoop {
       const until = performance.now() + SUCCESSOR_MS
       while (this.#isWatching && !isLockFree(hostLock) && performance.now() < until)
         await pause(LOOK_MS)
-      if (this.#isWatching || hasUnmarkedResponse(setup, this.#last))
-        await this.#commit(committer, { handover, hadSigterm: () => this.#hadSigterm })
+      if (!this.#isWatching) {
+        if (!hasUnmarkedResponse(setup, this.#unmarked)) return
+        // The committer runs for as long as the marker exists.
+        if (this.#marker !== null) writeFileSync(this.#marker, "", { mode: 0o600 })
+      }
+      await this.#commit(committer, { handover, hadSigterm: () => this.#hadSigterm })
     } catch {
       // The next process that opens the profile finishes the refresh.
     }
@@ -251,7 +255,10 @@ class RefreshWorkerLoop {
     this.#reportExchange(sent.exchange)
     for await (const answer of iterateResponses(sent)) {
       await recordAnswer(files, answer)
-      if (answer === sent || hasGrantedTokens(answer.exchange)) this.#last = answer.key
+      // A primary process that gives no handover runs 0.9.0 or older.
+      const mayBeUnmarked =
+        answer === sent ? files.setup.handover === undefined : hasGrantedTokens(answer.exchange)
+      if (mayBeUnmarked) this.#unmarked = answer.key
     }
     // Free the lock before the primary process is notified, because the next refresh must not find
     // it taken.
