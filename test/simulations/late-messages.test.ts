@@ -60,3 +60,33 @@ test.for(["never hears", "hears late"])(
     expect(Math.abs(errorMs)).toBeLessThan(3_000)
   },
 )
+
+test("a member stops asking two peers whose times differ", async () => {
+  let surveys = 0
+  const cluster = new Cluster({
+    lifetimeSeconds: 200_000,
+    clocks: [0.0025, -0.0025, 0].map((drift) => ({ skewMs: 0, drift, countsSleep: true })),
+    watch: {
+      ...IGNORE_ALL,
+      message: (_from, _to, { type }) => void (surveys += Number(type === "survey")),
+    },
+  })
+  for (const member of cluster.members) member.start()
+  await cluster.runFor(MINUTE_MS)
+  await cluster.login(0)
+  for (const at of [0, 1]) {
+    await cluster.runFor(2 * MINUTE_MS)
+    cluster.demand(at, true)
+  }
+  await cluster.runFor(15 * MINUTE_MS)
+  cluster.world.network.setFaults({ delayMs: [40, 44] })
+
+  surveys = 0
+  cluster.member(2).crash()
+  await cluster.runFor(5_000)
+  cluster.member(2).start()
+  await cluster.runFor(MINUTE_MS)
+
+  expect(surveys).toBeGreaterThan(0)
+  expect(surveys).toBeLessThan(8)
+})

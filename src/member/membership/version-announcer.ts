@@ -19,6 +19,11 @@ import type { Trust } from "./trust.ts"
  * would grow with the square of the members.
  */
 const ALL_PEERS_MAX = 8
+/**
+ * A peer is asked for the time at most this often, in ms. Two peers whose times differ would
+ * otherwise be asked in turn without end.
+ */
+const ASK_AGAIN_MS = 10_000
 
 export interface VersionAnnouncerOptions {
   readonly ownLoginEpoch: (() => Epoch | undefined) | undefined
@@ -33,6 +38,8 @@ export interface VersionAnnouncerOptions {
 
 export class VersionAnnouncer {
   readonly #options: VersionAnnouncerOptions
+  /** When each peer was last asked for the time, by the uptime. */
+  readonly #askedAtMs = new Map<MemberId, number>()
 
   constructor(options: VersionAnnouncerOptions) {
     this.#options = options
@@ -75,17 +82,27 @@ export class VersionAnnouncer {
    * @throws QuorateError kind `store`.
    */
   received(from: MemberId, message: Extract<PeerMessage, { type: "newest" }>): boolean {
-    const { peers, stateMachine, server, sleep, transport, trust } = this.#options
+    const { peers, stateMachine, server, sleep, trust } = this.#options
     peers.newest(from, message)
     if (message.serverMs === null || !trust.believes(from)) return false
     // After a sleep, a message may be as old as the sleep was long. It can only show that it is
     // later than this member thinks.
     if (sleep.justWoke && message.serverMs <= server.nowMs() + PEER_CLOCK_ERROR_MS) return false
     if (!server.acceptPeerTime(message.serverMs)) return false
-    // The time may be too early by the age of the message: an idle member can miss a sleep, or hear
-    // of it late. A peer responds to `survey` with its current time, which corrects that.
-    transport.send(from, { type: "survey" })
+    this.#askAgain(from)
     stateMachine.tokens.timeChanged()
     return stateMachine.tokens.current !== null
+  }
+
+  /**
+   * A peer's time may be too early by the age of its message: an idle member can miss a sleep, or
+   * hear of it late. The peer responds to `survey` with its current time, which corrects that.
+   */
+  #askAgain(peer: MemberId): void {
+    const { sleep, transport } = this.#options
+    const nowMs = sleep.clock.uptimeMs()
+    if (nowMs - (this.#askedAtMs.get(peer) ?? -Infinity) < ASK_AGAIN_MS) return
+    this.#askedAtMs.set(peer, nowMs)
+    transport.send(peer, { type: "survey" })
   }
 }
