@@ -109,7 +109,10 @@ const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_
 export function describeError(error: unknown, own: OwnTexts = {}): StageDescription {
   const known = factsOf(error)
   const status = known && (statusBehind(known) ?? statusWithSameRemedy(known))
-  const actions = status === null ? [] : describeStage(status, own).actions
+  const offered = status === null ? [] : describeStage(status, own).actions
+  // `retry` forces a refresh, which doesn't repeat a login that has failed.
+  const isOfLogin = known?.code === "DISCOVERY_FAILED" || known?.code === "LOGIN_FAILED"
+  const actions = offered.filter(({ type }) => !isOfLogin || type !== "retry")
   const description = { ...describePageError(error, own), actions }
   const { code = "", problem, statusCause } = known ?? {}
   const texts = stageTexts("en", own)

@@ -171,3 +171,9 @@ test.each(["holder_away", "spent_elsewhere"])(
     expect(text).toMatch(/device.*\. Open that device\.$/)
   },
 )
+
+test("a login that can't reach the server offers no forced refresh", () => {
+  const typesOf = (code: ErrorCode): readonly string[] =>
+    describeError(errorWith(code, "retryable", "ECONNREFUSED")).actions.map(({ type }) => type)
+  expect([typesOf("DISCOVERY_FAILED"), typesOf("NO_VALID_TOKEN")]).toEqual([[], ["retry"]])
+})
