@@ -107,7 +107,13 @@ function bannerOnDevice(status: StageStatus, advice: Advice, texts: AllStageText
   const isWaiting = advice.reason === "no_quorum" && banner.action === texts.actions.no_quorum
   const withoutVote = advice.precautions.find(({ type }) => type === "stay-near")
   const storageProblem = isBrief(status) ? null : advice.storageProblem
-  const first = advice.precautions.find(({ type }) => type !== "fix-storage" || !isBrief(status))
+  const usual = advice.precautions.find(({ type }) => type !== "fix-storage" || !isBrief(status))
+  // The user doesn't see a silent banner, so the advice has to name the storage's problem.
+  const isUntold = banner.silent && storageProblem !== null
+  const first: Precaution | undefined =
+    isUntold && (usual === undefined || usual.type === "grant-scope")
+      ? { type: "fix-storage", problem: storageProblem }
+      : usual
   return {
     ...banner,
     ...(isWaiting && withoutVote && { action: describePrecaution(status, withoutVote, texts) }),
@@ -216,6 +222,7 @@ function titleOf(status: StageStatus, advice: Advice): keyof AllStageTexts["titl
   const needsLogin = advice.reason === "logged_out" || advice.reason === "second_factor"
   if (stage === "connecting" && needsLogin) return "relogin"
   if (stage === "connecting" && advice.storageProblem !== null && !isBrief(status)) return "storage"
+  if (stage === "connecting" && advice.reason === "app_outdated") return "outdated"
   if (stage !== "relogin") return stage
   if (advice.reason === "removed") return "removed"
   if (advice.reason === "never_logged_in") return "login"

@@ -15,6 +15,7 @@ export const EN = {
     stuck: "Log in again to restore the service, or open {device}",
     standby: "Log in on this device to continue, or open {device}",
     storage: "The storage witness can't be used",
+    outdated: "This application needs an update",
     removed: "This device was removed",
     failed: "That did not work",
   },

@@ -15,6 +15,7 @@ export const ZH_HANS: typeof EN = {
     stuck: "请重新登录以恢复服务，或打开 {device}",
     standby: "请在此设备上登录以继续，或打开 {device}",
     storage: "无法使用存储见证节点",
+    outdated: "此应用需要更新",
     removed: "此设备已被移除",
     failed: "操作未成功",
   },

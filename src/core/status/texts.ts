@@ -21,6 +21,7 @@ export interface StageTexts {
     Record<Stage | "ending" | "login" | "removed" | "stuck" | "failed", string> & {
       standby?: string
       storage?: string
+      outdated?: string
     }
   >
   /** The explanation for each reason. */

@@ -228,3 +228,17 @@ test("an application can replace some texts and keep the others", () => {
     "请重新登录以恢复服务，或打开 desk、phone",
   )
 })
+
+test("an application that can never connect again doesn't say that it is connecting", () => {
+  const { title } = describeStage(laptopStatus("connecting", "app_outdated"))
+  expect(title).toBe("This application needs an update")
+})
+
+test.for([undefined, "write"])(
+  "while the token works, the advice names an unusable storage before the scope %s",
+  (missingScope) => {
+    const ending = { storageWitness: "not_found", since: 0, stopsAt: 60_000, missingScope }
+    const { advice, silent } = describeStage({ ...laptopStatus("ready", "no_quorum"), ...ending })
+    expect([silent, advice?.code]).toEqual([true, "fix-storage"])
+  },
+)
