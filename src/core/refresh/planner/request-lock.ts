@@ -5,7 +5,13 @@
  */
 
 import { isFullMember, wasRemoved } from "../state/members.ts"
-import { type ClusterState, isSameVersion, type MemberId, type TokenVersion } from "../types.ts"
+import {
+  type ClusterState,
+  isOlder,
+  isSameVersion,
+  type MemberId,
+  type TokenVersion,
+} from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
 import { isRefusedHereOnly } from "./refusals.ts"
 import type { PlannerView } from "./step-output.ts"
@@ -126,6 +132,8 @@ export class LockRequests {
         this.#proposeLock(need, view, true)
       return
     }
+    // The pair in use came from a peer, so only a leader can bring this member's log up to it.
+    if (leader === null && state.pair !== null && isOlder(state.pair, need)) output.needLeader()
     if (!this.#mayAsk(need, view)) {
       const until = this.#heldByLog(view, need.force)
       if (until !== null) output.wakeAt(until)

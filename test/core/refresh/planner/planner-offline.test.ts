@@ -305,6 +305,15 @@ describe("between members without a leader", () => {
     expect(bench.planner.needsRefresh).toBe(false)
   })
 
+  test("a member that needs the successor of a shown pair looks for a leader", () => {
+    const bench = memberAlone(STRICT)
+    bench.step(from("a", show))
+    expect(bench.planner.needsLeader).toBe(false)
+
+    bench.step({ type: "demand", epoch: 1, generation: 2, force: true })
+    expect(bench.planner.needsLeader).toBe(true)
+  })
+
   test("a pair shown by a peer is ignored while a leader is heard", () => {
     const bench = new Bench("b", STRICT, "c")
     bench.step(from("a", show))
