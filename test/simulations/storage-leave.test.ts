@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest"
 
+import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { persistedOf } from "../../cluster/simulate/story/log-reader.ts"
 import { writeNote } from "../../src/member/storage-witness/note.ts"
 import { Apart } from "./storage-household.ts"
@@ -90,4 +91,28 @@ test("a restored sole voter doesn't elect itself while its network starts", asyn
 
   expect(member.coordinator?.status().cause).toBe("restored")
   expect(persistedOf(member).hard.term).toBe(term)
+})
+
+test("a sole voter that leaves after the storage's removal stays until its vote has moved", async () => {
+  const apart = await Apart.paired()
+  const { desk, home } = apart
+  const { network } = home.world
+  await apart.meet()
+  await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+  await home.runFor(60_000)
+  const leaver = home.devices.find((one) => one.status().role === "leader")!
+  const other = home.devices.find((one) => one !== leaver)!
+
+  network.suspend(other.member.id)
+  void leaver.application.shared.run("leave", {}).catch(() => {})
+  await home.runFor(2_500)
+  network.resume(other.member.id)
+  await home.runUntil(() => !leaver.status().members.some(({ self }) => self), home.nowMs + 30_000)
+  network.partition([])
+  await home.runFor(60_000)
+
+  await apart.meet()
+  await home.runFor(2 * HOUR_MS)
+  expect(await apart.getsToken(other)).toBe(true)
+  expect(leaver.status().cause).toBe("removed")
 })
