@@ -262,3 +262,11 @@ test.for([0, 14_000])(
     expect(await failuresAlone(apart, [absent!, other!])).toEqual([])
   },
 )
+
+test("idle devices see the new object when a fast storage is replaced", async () => {
+  const apart = await optedIn(3)
+  apart.storage.callMs = 20
+  apart.storage.object = null
+  await apart.meet()
+  expect(apart.home.devices.map((one) => one.status().storageWitness)).toEqual(["ok", "ok", "ok"])
+})

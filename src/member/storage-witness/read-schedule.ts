@@ -30,6 +30,8 @@ export class ReadSchedule {
   readonly #clock: MemberOptions["clock"]
   /** The witness that was a member at the last read. */
   #readFor: MemberId | null = null
+  /** True if it had a vote then. A witness gets its vote only after its first object is written. */
+  #wasVoting = false
   #mustRead = true
   /** When the copy was last known to be the object's newest version. */
   #confirmedAtMs = -Infinity
@@ -140,11 +142,11 @@ export class ReadSchedule {
     this.#confirmedAtMs = this.#clock.nowMs()
   }
 
-  /** @param witness the storage witness that is a member now. */
-  readStarted(witness: MemberId | null): void {
+  readStarted({ hasVotingWitness, witness }: WitnessRunnerView): void {
     this.#mustRead = false
     if (witness !== this.#readFor) this.resetBackoff()
     this.#readFor = witness
+    this.#wasVoting = hasVotingWitness
     this.#startedAtMs = this.#clock.nowMs()
   }
 
@@ -191,7 +193,7 @@ export class ReadSchedule {
     if (this.#mustRead) return true
     if (isLoaded) return device.waitsForAbsentDevice && (this.#isWanted || device.awaitsRefresh)
     // Another device writes the first object of a witness a moment after its admission.
-    const isAwaited = device.witness !== null && !device.hasVotingWitness
+    const isAwaited = device.witness !== null && !this.#wasVoting
     const looksAgain = isAwaited && this.#attempts < FIRST_OBJECT_READS
     return this.#isWanted || looksAgain || device.needsQuorum || device.witness !== this.#readFor
   }
