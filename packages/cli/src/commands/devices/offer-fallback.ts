@@ -6,6 +6,7 @@
 import { isQuorateError, type QuorateError, quote } from "#base/errors"
 import { advise, advisesStandbyLogin, mayGetVote, whenAlone } from "#admin/advice"
 import type { ClusterStatus } from "#api/types"
+import { waitUntil } from "#plugin/wait"
 import type { Context } from "../../context.ts"
 import { answered, canAsk, confirmed } from "../../terminal/confirm.ts"
 import { precautionLines } from "../../terminal/next-steps.ts"
@@ -13,6 +14,7 @@ import {
   FIND_DEVICES_MS,
   readFullyLoadedStatus,
   waitForClusterState,
+  waitForFullyLoadedState,
   withSession,
 } from "../../with-session.ts"
 import { explainStandby, type LogInStandby, STANDBY_CREATED } from "../login/standby.ts"
@@ -58,10 +60,15 @@ export async function askForFallback(
 
 /** An earlier installation of this device keeps its vote. @returns false if nobody was asked. */
 async function askToRemoveReplaced(context: Context, status: ClusterStatus): Promise<boolean> {
-  const replaced = whenAlone(status).precautions.find((one) => one.type === "remove-replaced")
-  if (replaced === undefined || !canAsk(context.output) || !status.quorum) return false
-  for (const { id, name } of status.members.filter((one) => replaced.ids.includes(one.id))) {
-    const question = `This login still lists ${quote(name)}, which is off. If this device replaces it, as after a reinstall, it should go. Remove it?`
+  if (replacedIn(status).length === 0 || !canAsk(context.output) || !status.quorum) return false
+  // A device that has just joined may not have found another one of the same name yet.
+  const replaced = await withSession(context, async (session) => {
+    await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
+    await waitUntil(session, context.signal, FIND_DEVICES_MS, (now) => replacedIn(now).length === 0)
+    return replacedIn(session.status())
+  })
+  for (const { id, name } of replaced) {
+    const question = `This login still lists ${quote(name)}, which this device can't reach. If this device replaces it, as after a reinstall, it should go. Remove it?`
     if (!(await confirmed(question, context.signal))) continue
     await attempt(context, () =>
       withSession(context, async (session) => {
@@ -72,6 +79,11 @@ async function askToRemoveReplaced(context: Context, status: ClusterStatus): Pro
     )
   }
   return true
+}
+
+function replacedIn(status: ClusterStatus): ClusterStatus["members"] {
+  const replaced = whenAlone(status).precautions.find((one) => one.type === "remove-replaced")
+  return status.members.filter(({ id }) => replaced?.ids.includes(id))
 }
 
 async function askForSetup(
