@@ -59,6 +59,8 @@ export class SimulatedStorage {
   /** These members have the URL of another storage, with the object `elsewhere`. */
   readonly haveOtherUrl: Set<SimulatedMember> = new Set()
   elsewhere: StoredObject | null = null
+  /** Until this time, a write that has failed may still take effect. */
+  lateUntilMs = 0
   readonly #world: ProfileWorld
   readonly #newProfile: () => SimulatedMember
   readonly #witnesses = new Map<MemberId, SimulatedMember>()
@@ -109,6 +111,7 @@ export class SimulatedStorage {
       if (refusal !== null) return respond(2 * halfMs, () => reject(refusal))
       if (fault !== null) respond(2 * halfMs, () => reject(new StorageError("unreachable", fault)))
       if (fault === "request lost") return
+      if (fault === "late" && call === "write") this.lateUntilMs = scheduler.nowMs + LATE_MS
       scheduler.schedule(scheduler.nowMs + (fault === "late" ? LATE_MS : halfMs), () => {
         const result = act()
         if (fault === null) respond(halfMs, () => resolve(result))
