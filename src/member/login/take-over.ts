@@ -38,6 +38,8 @@ interface Assessment {
 
 /** A consent that comes later than this after a preview isn't the response to it, in ms. */
 const PREVIEW_MS = 600_000
+/** How long a consent waits for the quorum that its preview had, in ms. */
+const QUORUM_MS = 10_000
 
 export class TakeOverCommand {
   readonly #options: TakeOverOptions
@@ -63,7 +65,7 @@ export class TakeOverCommand {
     const { loginRunner, rejoin, self, views } = this.#options
     const before = views.applied
     const seen = this.#takePreview() ?? { lock: before.lock?.number ?? null, isSafe: false }
-    const { previous, risk } = this.#assess({ isConfirmed: await views.tryConfirm() })
+    const { previous, risk } = await this.#assessAgain(seen)
     if (risk.type === "hopeless") return risk
     if (rejoin.waitsToRejoin) {
       const message =
@@ -81,6 +83,18 @@ export class TakeOverCommand {
     if (hasNewPair) loginRunner.used()
     else loginRunner.decide({ type: "consent", previous })
     return risk
+  }
+
+  /** The user has accepted no risk after a safe preview, so a short loss of the quorum is waited out. */
+  async #assessAgain({ isSafe }: Seen): Promise<Assessment> {
+    const { views } = this.#options
+    const first = this.#assess({ isConfirmed: await views.tryConfirm() })
+    if (!isSafe || first.risk.type !== "risky" || first.risk.because !== "no_quorum") return first
+    const isConfirmed = await views.confirmed(QUORUM_MS).then(
+      () => true,
+      () => false,
+    )
+    return this.#assess({ isConfirmed })
   }
 
   #takePreview(): Seen | null {
