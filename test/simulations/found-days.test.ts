@@ -43,6 +43,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 724100759, one grant, five minutes pass, m1 meets unauthorized_client, m1 shuts down, two hours pass, m1 confirms a safe takeover after the other lost power",
   "a device shows why its attempt has failed, and not an earlier rejection":
     "m1 meets an unknown error code, two months pass, m1 meets missing metadata",
+  "a takeover that was safe waits out a moment without the storage":
+    "seed 640200020, revokes families, m1 comes home, m0 wakes after two hours, m0 follows the advice, m1 shuts down, m0 is rolled back, m1 comes home, m1 quits and stops its committer, m0 quits, m1 is reinstalled, m1 confirms a safe takeover after the other lost power",
+  "a rejected resend is shown with the server's response":
+    "one grant, m1 meets a 502, all sleep for three months, m1 meets a 403",
   "a rejected token that was only encrypted again doesn't end the wait":
     "fast storage, m0 loses power with a new token, m1 leaves, m0 has its token rejected",
   "a call waits for the election that brings a login from the storage":

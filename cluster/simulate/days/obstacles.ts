@@ -138,6 +138,11 @@ export class Obstacles {
     if (failure === null) this.#withoutTime.delete(device)
   }
 
+  /** True if the last request was a resend, and this cause names its response. */
+  isResendCause(cause: string | null): boolean {
+    return this.#request?.isResend === true && this.#request.failure?.resendCause === cause
+  }
+
   #failureOf(refreshToken: string): ServerFailure | null {
     const failure = this.#facts.serverFailure()
     return failure?.faults?.refusesEarly === true && this.#hasExpired(refreshToken) ? null : failure

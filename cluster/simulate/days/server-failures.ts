@@ -18,6 +18,8 @@ export interface ServerFailure extends Excuse {
   readonly pauseMs: number
   /** The same if the token has met a failure before. @defaultValue `pauseMs` */
   readonly laterPauseMs?: number
+  /** The cause that names this response if it answers a resend, which stays in doubt. */
+  readonly resendCause?: string
 }
 
 const MINUTE_MS = 60_000
@@ -80,13 +82,16 @@ export const SERVER_FAILURES: readonly ServerFailure[] = [
     ...passing("a 407", responds({ status: 407, body: "" }), /^http_407$/, 5 * MINUTE_MS),
     getToken: FAILS,
   },
-  refusal("a 403", { status: 403 }, /^refused_place_/, MINUTE_MS),
-  refusal(
-    "a CDN's challenge",
-    { status: 403, headers: [...HTML, ["cf-mitigated", "challenge"]], body: "<html></html>" },
-    /^refused_place_/,
-    MINUTE_MS,
-  ),
+  { ...refusal("a 403", { status: 403 }, /^refused_place_/, MINUTE_MS), resendCause: "http_403" },
+  {
+    ...refusal(
+      "a CDN's challenge",
+      { status: 403, headers: [...HTML, ["cf-mitigated", "challenge"]], body: "<html></html>" },
+      /^refused_place_/,
+      MINUTE_MS,
+    ),
+    resendCause: "bot_challenge",
+  },
   refusal("an unknown error code", { status: 400, error: "plan" }, /^refused_unclear_/, MINUTE_MS),
   {
     ...passing("a server that refuses early refreshes", {}, /^refused_early_/, HOUR_MS),

@@ -133,10 +133,15 @@ export class StatusJudge {
       .excuses(device)
       .some((excuse) => "TIMEOUT" in excuse.getToken && excuse !== this.#unknownFailure(call))
     if (!isBlocked && !banner.isSilent && UNDER_WAY.test(banner.cause ?? "")) return null
-    const isTrue = excuses.some(({ causes }) => causes.test(banner.cause ?? ""))
+    const isTrue = this.#isTrue(banner, excuses)
     if (banner.isSilent || !banner.explains || !isTrue) return wrong(device, banner, when)
     const needsAction = !ONLY_TIME_HELPS.test(banner.cause ?? "")
     return banner.asks || !needsAction ? null : wrong(device, banner, `with no action ${when}`)
+  }
+
+  #isTrue({ cause }: Banner, excuses: readonly Excuse[]): boolean {
+    const isExcused = excuses.some(({ causes }) => causes.test(cause ?? ""))
+    return isExcused || this.#calls.obstacles.isResendCause(cause)
   }
 
   /** The server's failure, if another obstacle has delayed the attempt that reveals it. */
@@ -174,7 +179,7 @@ export class StatusJudge {
     const isTold = needsUser ? banner.stage === "relogin" : code !== "CLIENT_REFUSED" || banner.asks
     const { excuses } = this.#calls.historyOf(device)
     const cause = banner.cause ?? ""
-    const isTrue = UNDER_WAY.test(cause) || [...excuses].some(({ causes }) => causes.test(cause))
+    const isTrue = UNDER_WAY.test(cause) || this.#isTrue(banner, [...excuses])
     return isTold && (isTrue || !banner.asks)
       ? null
       : wrong(device, banner, `after a call has failed with ${code}`)
