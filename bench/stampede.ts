@@ -27,7 +27,7 @@ import { goal, type Line, medianOf, print, short } from "./table.ts"
  */
 const CROWDS = [
   [2, 1.25],
-  [8, 1.2],
+  [8, 1.25],
   [32, 1.4],
 ] as const
 /**
