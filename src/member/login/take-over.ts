@@ -85,7 +85,7 @@ export class TakeOverCommand {
     return risk
   }
 
-  /** The user has accepted no risk after a safe preview, so a short loss of the quorum is waited out. */
+  /** After a safe preview the user has accepted no risk, so this waits briefly for the quorum. */
   async #assessAgain({ isSafe }: Seen): Promise<Assessment> {
     const { views } = this.#options
     const first = this.#assess({ isConfirmed: await views.tryConfirm() })
