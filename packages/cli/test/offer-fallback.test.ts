@@ -1,3 +1,5 @@
+import { join } from "node:path"
+
 import { expect, test, vi } from "vitest"
 
 import { QuorateError } from "#base/errors"
@@ -53,3 +55,27 @@ test.each([
     expect(confirmed).not.toHaveBeenCalled()
   },
 )
+
+test("a failed search for a namesake is reported, and doesn't fail the command", async () => {
+  vi.clearAllMocks()
+  const member = { capability: "full", role: "voter" }
+  const status = {
+    stage: "ready",
+    cause: null,
+    quorum: true,
+    suspects: [],
+    members: [
+      { ...member, id: "old", name: "laptop", connected: false, lastSeen: null, self: false },
+      { ...member, id: "desk", name: "desk", connected: true, lastSeen: 1, self: false },
+      { ...member, id: "new", name: "laptop", connected: true, lastSeen: 1, self: true },
+    ],
+  } as unknown as ClusterStatus
+  const output = { fail: vi.fn<() => void>(), note: vi.fn<() => void>() }
+  const profile = join(import.meta.dirname, "no-such-profile")
+  const context = { output, profile, signal: new AbortController().signal } as unknown as Context
+
+  await askForFallback(context, status, async () => [])
+
+  expect(output.fail).toHaveBeenCalledWith(expect.objectContaining({ code: "NOT_INITIALIZED" }))
+  expect(confirmed).not.toHaveBeenCalledWith(expect.stringMatching(/Remove/), expect.anything())
+})

@@ -62,12 +62,22 @@ export async function askForFallback(
 async function askToRemoveReplaced(context: Context, status: ClusterStatus): Promise<boolean> {
   if (replacedIn(status).length === 0 || !canAsk(context.output) || !status.quorum) return false
   // A device that has just joined may not have found another one of the same name yet.
-  const replaced = await withSession(context, async (session) => {
-    await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
-    await waitUntil(session, context.signal, FIND_DEVICES_MS, (now) => replacedIn(now).length === 0)
-    return replacedIn(session.status())
-  })
-  for (const { id, name } of replaced) {
+  let found = status
+  const error = await attempt(context, () =>
+    withSession(context, async (session) => {
+      await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
+      await waitUntil(
+        session,
+        context.signal,
+        FIND_DEVICES_MS,
+        (now) => replacedIn(now).length === 0,
+      )
+      found = session.status()
+      return []
+    }),
+  )
+  if (error !== null || !found.quorum) return false
+  for (const { id, name } of replacedIn(found)) {
     const question = `This login still lists ${quote(name)}, which this device can't reach. If this device replaces it, as after a reinstall, it should go. Remove it?`
     if (!(await confirmed(question, context.signal))) continue
     await attempt(context, () =>
