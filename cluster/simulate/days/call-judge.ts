@@ -20,6 +20,7 @@ import {
   COMMAND_MS,
   type Deadlines,
   type Excuse,
+  IN_DOUBT,
   LOGGED_OUT,
   namesOf,
   NO_QUORUM,
@@ -65,7 +66,7 @@ export interface Served {
 interface Failure {
   readonly code: string
   readonly tookMs: number
-  /** How long the backoff of an earlier failure has delayed the call's first attempt. */
+  /** How long a backoff, or the wait for a resend, has delayed the call's first attempt. */
   readonly pausedMs: number
 }
 
@@ -215,13 +216,13 @@ export class CallJudge {
     if (wish.rejected !== undefined) this.#unwanted.add(wish.rejected)
     const call = this.#begin(device)
     this.obstacles.called(device)
-    const { isBackingOff } = this.obstacles
+    const isPaused = this.obstacles.isBackingOff || call.excuses.has(IN_DOUBT)
     return Object.assign(call, {
       failed: (code: string) => {
         const [tookMs, late] = [this.#end(call), this.#late(call)]
         return () => {
           this.#noteAttempt(call)
-          const pausedMs = isBackingOff ? (call.attemptAtMs ?? call.startMs) - call.startMs : 0
+          const pausedMs = isPaused ? (call.attemptAtMs ?? call.startMs) - call.startMs : 0
           return this.#wrongError(call, wish, { code, pausedMs, tookMs }) ?? late
         }
       },

@@ -49,6 +49,8 @@ interface Request {
   /** True if an earlier request with this token is in doubt. */
   readonly isResend: boolean
   isCommitted: boolean
+  /** When the sender has woken, if it has slept while it waited for the response. */
+  resumedAtMs?: number
 }
 
 interface Logout {
@@ -156,6 +158,13 @@ export class Obstacles {
   lostPower(device: string): void {
     this.#withoutTime.add(device)
     this.#withoutCaller.add(device)
+  }
+
+  /** A request that was open during a sleep may leave the machine only now. */
+  woke(device: string, sleptAtMs: number): void {
+    const request = this.#request
+    if (request?.device === device && sleptAtMs < failedAtMs(request))
+      request.resumedAtMs = this.#facts.nowMs()
   }
 
   called(device: string): void {
@@ -350,8 +359,8 @@ export class Obstacles {
     }
     const isLost = this.#judge.isResponseLost(refreshToken)
     const lost = isLost ? [EXCUSE.DESTROYED] : []
-    const failedAtMs = atMs + (request.failure?.faults === undefined ? RESPONSE_MS : 0)
-    const dueMs = Math.max(failedAtMs + FAILED_REQUEST_MS, expiryMs, ...this.#failures.values())
+    const deadMs = Math.max(failedAtMs(request), request.resumedAtMs ?? 0) + FAILED_REQUEST_MS
+    const dueMs = Math.max(deadMs, expiryMs, ...this.#failures.values())
     // After a boot, the holder doesn't know how long ago it has sent.
     const marginMs = this.#withoutTime.has(holder) ? FAILED_REQUEST_MS : COMMIT_MS
     // A holder resends only for a caller, and hears of none on a device that is apart.
@@ -382,6 +391,11 @@ export class Obstacles {
 }
 
 const OTHER = "of another login"
+
+/** When the sender gives up on the response, if it stays awake. */
+function failedAtMs({ atMs, failure }: Request): number {
+  return atMs + (failure?.faults === undefined ? RESPONSE_MS : 0)
+}
 
 function hasFailed({ failure }: Request): boolean {
   return failure !== null && failure.token !== "replaced"

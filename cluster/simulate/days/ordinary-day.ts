@@ -68,7 +68,10 @@ export class OrdinaryDay {
       update: provider.update,
       started: (device) => this.#started(device),
       lostPower: (device) => this.calls.obstacles.lostPower(device.name),
-      woke: (device) => this.statuses.woke(device.name),
+      woke: ({ name }, sleptAtMs) => {
+        this.calls.obstacles.woke(name, sleptAtMs)
+        this.statuses.woke(name)
+      },
     })
     const facts = this.#facts()
     this.calls = hearing.calls = new CallJudge(hearing.judge, facts)

@@ -26,7 +26,7 @@ export interface SurroundingsListener {
   /** Called before and after each change. */
   readonly update: () => void
   readonly started: (device: Device) => void
-  readonly woke: (device: Device) => void
+  readonly woke: (device: Device, sleptAtMs: number) => void
   readonly lostPower: (device: Device) => void
 }
 
@@ -35,6 +35,7 @@ export class Surroundings {
   readonly devices: Device[]
   readonly #listener: SurroundingsListener
   readonly #quitAtMs = new Map<Device, number>()
+  readonly #sleptAtMs = new Map<Device, number>()
   readonly #home: Household
   readonly #update: () => void
   readonly #dismissed = new Set<Device>()
@@ -130,7 +131,8 @@ export class Surroundings {
     if (asleep) device.wake()
     else await this.#home.finish(device.start())
     this.#changed()
-    this.#listener[asleep ? "woke" : "started"](device)
+    if (asleep) this.#listener.woke(device, this.#sleptAtMs.get(device) ?? Infinity)
+    else this.#listener.started(device)
   }
 
   async shutDown(device: Device): Promise<void> {
@@ -166,6 +168,7 @@ export class Surroundings {
     await this.#untilIdle()
     await this.#home.finish(device.application.session.suspend())
     this.#lastSeen.set(device, this.lastSeenOn(device))
+    this.#sleptAtMs.set(device, this.#home.nowMs)
     this.#change(() => device.sleep())
   }
 
