@@ -47,6 +47,12 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 640200020, revokes families, m1 comes home, m0 wakes after two hours, m0 follows the advice, m1 shuts down, m0 is rolled back, m1 comes home, m1 quits and stops its committer, m0 quits, m1 is reinstalled, m1 confirms a safe takeover after the other lost power",
   "a rejected resend is shown with the server's response":
     "one grant, m1 meets a 502, all sleep for three months, m1 meets a 403",
+  "a device that has logged out doesn't wait for an election among voters that have changed":
+    "seed 640200440, three computers, no storage, fast storage, m0 logs out offline and shuts down, m0 hands over to its successor, two months pass, m1 logs out",
+  "a caller that has waited for a resend gets its rejection at once":
+    "seed 640200779, three computers, one grant, revokes previous, m0 loses power before the response, m0 takes over if that is safe, m1 needs a token for half an hour, m0 wakes after two hours",
+  "a request that was open during a sleep is resent 150 s after the wake":
+    "seed 640200788, three computers, one grant, revokes previous, revokes families, m0 meets a lost request, all sleep for three months",
   "a rejected token that was only encrypted again doesn't end the wait":
     "fast storage, m0 loses power with a new token, m1 leaves, m0 has its token rejected",
   "a call waits for the election that brings a login from the storage":
