@@ -83,6 +83,8 @@ async function run(
     return { code, stdout: stdout.text, stderr: stderr.text }
   } finally {
     restore()
+    // A command caches the keychain's keys for the life of its process.
+    Reflect.deleteProperty(globalThis, Symbol.for("quorate.command-keys"))
   }
 }
 
