@@ -301,9 +301,7 @@ export class StatusReport {
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null,
       expectsQuorum: this.#expectsQuorum() && !isLoggingOut,
-      resendsItself:
-        stateMachine.state.lock?.holder === self &&
-        (view.planner.isSending || view.planner.resendAt(view.at) !== null),
+      holderWillResend: this.#holderWillResend(view),
       endedOnDisk: () => this.#endedOnDisk(),
       caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,
@@ -318,6 +316,17 @@ export class StatusReport {
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
       reachable: this.#isThere,
     }
+  }
+
+  /** See `StageView.holderWillResend`. */
+  #holderWillResend(view: LoginView): boolean {
+    const { peers, refreshPolicy, self, stateMachine } = this.#options
+    const { at, planner } = view
+    const holder = stateMachine.state.lock?.holder
+    if (holder === self) return planner.isSending || planner.resendAt(at) !== null
+    if (holder === undefined || peers.programOf(holder).resends !== true) return false
+    const withQuorum = { ...view, holderResends: true }
+    return inDoubtResendAtMs(withQuorum, this.#isThere, refreshPolicy.lastResort) !== null
   }
 
   /** See `StageView.endedOnDisk`. */

@@ -153,7 +153,7 @@ test("an ended login is still reported when the quorum is lost", () => {
 
 test("a lock holder that only lacks the quorum for its resend asks for no login", () => {
   const { see, told } = setting(-3_600_000, state(LOGIN, lock(), report(2, DOUBT)))
-  see({ quorum: false, resendsItself: true })
+  see({ quorum: false, holderWillResend: true })
 
   expect(told).toEqual(["0 connecting no_quorum"])
 })

@@ -61,8 +61,8 @@ export interface StageView {
   readonly wasEnded?: boolean | undefined
   /** True if this member has had a token since its start, and since the last stage `relogin`. */
   readonly hadToken?: boolean | undefined
-  /** True if this member holds the refresh lock, and is resending or will with a quorum. */
-  readonly resendsItself?: boolean | undefined
+  /** True if this member or a connected one holds the lock, and resends once it has a quorum. */
+  readonly holderWillResend?: boolean | undefined
   /** True if this member stopped because its store failed. */
   readonly stopped: boolean
   /** True if this member stopped because the others use a newer quorate. @defaultValue false */
@@ -400,7 +400,8 @@ function stageWhileWaiting<Code extends CauseCode>(
   const stuckMs = (isLost ? sinceMs : Math.max(sinceMs, expiresAtMs(pair))) + STUCK_AFTER_MS
   if (!view.caughtUp || view.mayResend) return stageNow("connecting", cause)
   if (view.wallMs < stuckMs) return stageNow("connecting", cause, stuckMs)
-  if (view.resendsItself === true) return stageNow("connecting", view.quorum ? cause : "no_quorum")
+  if (view.holderWillResend === true)
+    return stageNow("connecting", view.quorum ? cause : "no_quorum")
   // As after a sleep, the quorum may be about to show that the wait has long been over.
   const mayLearnMore = !view.quorum && view.expectsQuorum === true
   return mayLearnMore ? stageNow("connecting", cause) : stageNow("relogin", "stuck")
