@@ -51,32 +51,28 @@ export async function askForFallback(
   logIn: LogInStandby,
   setUpThere?: SetUpThere,
 ): Promise<boolean> {
-  if (!(await askToRemoveReplaced(context, status)))
+  if (replacedIn(status).length === 0 || !canAsk(context.output) || !status.quorum)
     return askForSetup(context, status, logIn, setUpThere)
-  const after = await readFullyLoadedStatus(context, FIND_DEVICES_MS)
-  await askForSetup(context, after.status, logIn, setUpThere)
+  let latest = status
+  const error = await attempt(context, async () => {
+    await askToRemoveReplaced(context)
+    latest = (await readFullyLoadedStatus(context, FIND_DEVICES_MS)).status
+    return []
+  })
+  if (error !== null) return false
+  await askForSetup(context, latest, logIn, setUpThere)
   return true
 }
 
-/** An earlier installation of this device keeps its vote. @returns false if nobody was asked. */
-async function askToRemoveReplaced(context: Context, status: ClusterStatus): Promise<boolean> {
-  if (replacedIn(status).length === 0 || !canAsk(context.output) || !status.quorum) return false
+/** An earlier installation of this device keeps its vote. */
+async function askToRemoveReplaced(context: Context): Promise<void> {
   // A device that has just joined may not have found another one of the same name yet.
-  let found = status
-  const error = await attempt(context, () =>
-    withSession(context, async (session) => {
-      await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
-      await waitUntil(
-        session,
-        context.signal,
-        FIND_DEVICES_MS,
-        (now) => replacedIn(now).length === 0,
-      )
-      found = session.status()
-      return []
-    }),
-  )
-  if (error !== null || !found.quorum) return false
+  const found = await withSession(context, async (session) => {
+    await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
+    await waitUntil(session, context.signal, FIND_DEVICES_MS, (now) => replacedIn(now).length === 0)
+    return session.status()
+  })
+  if (!found.quorum) return
   for (const { id, name } of replacedIn(found)) {
     const question = `This login still lists ${quote(name)}, which this device can't reach. If this device replaces it, as after a reinstall, it should go. Remove it?`
     if (!(await confirmed(question, context.signal))) continue
@@ -88,7 +84,6 @@ async function askToRemoveReplaced(context: Context, status: ClusterStatus): Pro
       }),
     )
   }
-  return true
 }
 
 function replacedIn(status: ClusterStatus): ClusterStatus["members"] {
