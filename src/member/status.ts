@@ -27,7 +27,7 @@ import {
 import { refreshesWithoutQuorum } from "../core/status/fail-fast.ts"
 import type { StageCause } from "../core/status/stage.ts"
 import { loginExpiryFields } from "../core/status/status.ts"
-import type { ClusterState, ClockReadings, Epoch, MemberId } from "../core/refresh/types.ts"
+import type { ClusterState, ClockReadings, MemberId } from "../core/refresh/types.ts"
 import {
   type ClusterStatus,
   type CurrentToken,
@@ -200,6 +200,7 @@ export class StatusReport {
     const leaderSeenMs = raft.leaderSeenAt
     const learner = raft.config.learners.includes(self)
     const role = raft.role === "pre-candidate" ? "candidate" : raft.role
+    const { endedEpoch } = login.localLogout
     const isHardened = levelOf(state) >= 2
     // Callers then keep their token, and the status has to name the same one.
     const isCatchingUp = token !== null && !replicatedLog.parts.backlog.isEmpty
@@ -222,7 +223,7 @@ export class StatusReport {
         restoredFrom: oldDisk.isWaiting ? undefined : (oldDisk.restoredFromMs ?? undefined),
         copied: oldDisk.isCopied || undefined,
         unendedSince: login.pendingRevocations.sinceMs ?? undefined,
-        loggedOutEpoch: this.#loggedOutEpoch(),
+        loggedOutEpoch: endedEpoch >= Math.max(state.epoch, 1) ? endedEpoch : undefined,
         callers: unlessEmpty(trust.unknownPeers.callers),
         distrusted: unlessEmpty(trust.distrusted),
         outdated: unlessEmpty(peers.outdated(state)),
@@ -255,23 +256,6 @@ export class StatusReport {
     return replicatedLog.hasQuorum && !replicatedLog.isStarting
   }
 
-  /** Absent unless this device's user has logged out of the newest login that it knows. */
-  #loggedOutEpoch(): Epoch | undefined {
-    const { login, stateMachine } = this.#options
-    const { endedEpoch } = login.localLogout
-    return endedEpoch >= Math.max(stateMachine.state.epoch, 1) ? endedEpoch : undefined
-  }
-
-  /**
-   * After its own logout, a device waits longer for a newer login only if a storage may bring it.
-   * An election among connected devices is quick, or else fails because the voters have changed.
-   */
-  #expectsQuorum(): boolean {
-    const { replicatedLog, storageWitness } = this.#options
-    const isWorthWaiting = this.#loggedOutEpoch() === undefined || storageWitness?.isResponding
-    return replicatedLog.expectsQuorum && isWorthWaiting === true
-  }
-
   #storageState(): string | undefined {
     const { storageWitness } = this.#options
     if (storageWitness !== undefined)
@@ -300,7 +284,8 @@ export class StatusReport {
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null,
-      expectsQuorum: this.#expectsQuorum() && !isLoggingOut,
+      expectsQuorum: replicatedLog.expectsQuorum && !isLoggingOut,
+      electionEndsMs: view.at.wall + replicatedLog.electionLeftMs,
       holderWillResend: this.#holderWillResend(view),
       endedOnDisk: () => this.#endedOnDisk(),
       caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,

@@ -157,3 +157,12 @@ test("a lock holder that only lacks the quorum for its resend asks for no login"
 
   expect(told).toEqual(["0 connecting no_quorum"])
 })
+
+test("a logout is reported as final only when the election has failed", () => {
+  const { scheduler, see, told } = setting(0, EMPTY)
+  const election = { quorum: false, expectsQuorum: true, electionEndsMs: ENDS + 8_000 }
+  see({ ...election, caughtUp: false, endedOnDisk: () => "logged_out" })
+  scheduler.runFor(60_000)
+
+  expect(told).toEqual(["0 connecting logged_out", "8250 relogin logged_out"])
+})

@@ -57,6 +57,8 @@ export interface StageView {
   readonly endedOnDisk?: (() => StageCause) | undefined
   /** True if an election or a read of the storage is about to bring a quorum. */
   readonly expectsQuorum?: boolean | undefined
+  /** When that election counts as failed, in ms since 1970. @defaultValue never */
+  readonly electionEndsMs?: number | undefined
   /** True if the last stage was `relogin`. Only news of another login then ends it. */
   readonly wasEnded?: boolean | undefined
   /** True if this member has had a token since its start, and since the last stage `relogin`. */
@@ -177,22 +179,25 @@ export function isWaiting(view: StageView, isAwaited: boolean): boolean {
 }
 
 export function deriveStage(view: StageView): DerivedStage {
-  const { callerWait, waitSinceMs = callerWait?.sinceMs, wallMs } = view
+  const { callerWait, electionEndsMs = Infinity, wallMs } = view
+  const { waitSinceMs = callerWait?.sinceMs } = view
   const silentMs = (waitSinceMs ?? Infinity) + SILENT_MS
   const derived = wallMs < silentMs ? stageOf(view) : stageAfterSilence(view, waitSinceMs ?? wallMs)
   const untilMs = Math.min(
     derived.untilMs ?? Infinity,
     callerWait?.untilMs ?? Infinity,
     wallMs < silentMs && derived.stage !== "relogin" ? silentMs : Infinity,
+    wallMs >= silentMs && wallMs < electionEndsMs ? electionEndsMs : Infinity,
   )
   return { ...derived, untilMs: untilMs < Infinity ? untilMs : null }
 }
 
 function stageAfterSilence(view: StageView, sinceMs: number): DerivedStage {
   const derived = stageOf(view)
-  const { expectsQuorum, quorum, reachable, state } = view
+  const { electionEndsMs = Infinity, expectsQuorum, quorum, reachable, state } = view
   if (derived.stage === "relogin") return derived
-  const ended = quorum || expectsQuorum === true ? null : unconfirmedEnd(view)
+  const mayLearnMore = expectsQuorum === true && view.wallMs < electionEndsMs
+  const ended = quorum || mayLearnMore ? null : unconfirmedEnd(view)
   if (ended !== null) return ended
   if (derived.stage === "connecting" || derived.isEnding === true) return derived
   if (derived.cause !== null) return { ...derived, stage: "connecting" }
