@@ -129,6 +129,10 @@ async function checksAndTests(files: readonly string[], filter: TagFilter): Prom
 }
 
 async function full(): Promise<void> {
+  // Fresh seeds are the likeliest to find something, so their result comes first.
+  for (const search of isWhole ? SEARCHES : []) {
+    await script(`npm run simulate -- ${search} --from ${randomInt(1, 2 ** 30)}`)
+  }
   let files = filesOf("quick", "gate", "full")
   for (const { packages, tests: pattern } of unableHere()) {
     files = without(files, pattern, `needs these Debian packages: ${packages.join(" ")}`)
@@ -145,9 +149,6 @@ async function full(): Promise<void> {
   await tests(external, FULL, "--maxWorkers=1")
   if (isWhole) await script("npm run simulate -- --sequences 4")
   if (isWhole) await script("npm run simulate -- --days 4")
-  for (const search of isWhole ? SEARCHES : []) {
-    await script(`npm run simulate -- ${search} --from ${randomInt(1, 2 ** 30)}`)
-  }
 }
 
 const reports = mkdtempSync(join(tmpdir(), "quorate-test-"))
