@@ -33,7 +33,7 @@ import { keepAliveDuring, raceWithAbort } from "./keep-alive.ts"
 import { obtainIdToken } from "./tokens/id-token.ts"
 import type * as InteractiveLogin from "./login/log-in.ts"
 import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
-import { hasStoredLogin } from "./login/stored-login.ts"
+import { hasStoredLogin, waitForNewsAfterRejection } from "./login/stored-login.ts"
 import { type ProviderDependencies, SessionProvider } from "./login/session-provider.ts"
 import { parseGivenTokens } from "./login/given-tokens.ts"
 import { confirmState } from "./login/confirm-state.ts"
@@ -182,9 +182,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     }
     const { signal } = this.#untilClosed(options)
     const wasRejected = (await fallback?.wasSharedLoginRejected()) === true
-    // Another device may have made the login that a rejection calls for.
-    if (this.isNewLoginAdvised())
-      await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
+    if (this.isNewLoginAdvised()) await waitForNewsAfterRejection(coordinator, signal)
     const isStored = await hasStoredLogin(coordinator, wasRejected, signal).finally(() =>
       signal.throwIfAborted(),
     )

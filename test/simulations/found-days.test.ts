@@ -51,6 +51,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 640200440, three computers, no storage, fast storage, m0 logs out offline and shuts down, m0 hands over to its successor, two months pass, m1 logs out",
   "a device that reaches the holder blames the missing quorum, and asks for no login":
     "seed 811000301, three computers, no storage, one grant, revokes families, m0 meets a 502, all sleep for three months, m0 takes over if that is safe, m1 comes home",
+  "ensureLogin waits for the attempt that a wake has begun":
+    "seed 711264959, revokes previous, revokes families, five minutes pass, m1 comes home, m0 logs in, the storage is back, m0 meets a 403, m0 sleeps, m0 ensures a login",
   "a caller that has waited for a resend gets its rejection at once":
     "seed 640200779, three computers, one grant, revokes previous, m0 loses power before the response, m0 takes over if that is safe, m1 needs a token for half an hour, m0 wakes after two hours",
   "a request that was open during a sleep is resent 150 s after the wake":

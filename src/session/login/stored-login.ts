@@ -12,6 +12,8 @@ import { waitUntil } from "../status/wait-for-status.ts"
 const OWN_LOG_MS = 3_000
 /** How long a device that has just joined may take to receive the login, in ms. */
 const FIRST_TOKEN_MS = 30_000
+/** How long a refresh that is under way may delay the prompt, in ms. */
+const ATTEMPT_MS = 10_000
 
 /**
  * True if there is a login that isn't known to be invalid. Waits for other devices only if this one
@@ -53,6 +55,20 @@ export async function hasStoredLogin(
   // There was a login, so the user has logged out.
   if (status.epoch > 0 && isCutOff(status)) return false
   throw isCutOff(status) ? quorumNotFound(status) : timedOut(status)
+}
+
+/**
+ * Another device may have made the login that a rejection calls for, and a refresh that is under
+ * way may get past the rejection.
+ */
+export async function waitForNewsAfterRejection(
+  coordinator: Coordinator,
+  signal: AbortSignal,
+): Promise<void> {
+  await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
+  const isOver = ({ holder, inDoubtSince }: ClusterStatus): boolean =>
+    holder === null || inDoubtSince !== null
+  await waitUntil(coordinator, signal, ATTEMPT_MS, isOver)
 }
 
 function isWitness({ members }: ClusterStatus): boolean {
