@@ -53,26 +53,29 @@ export async function askForFallback(
 ): Promise<boolean> {
   if (replacedIn(status).length === 0 || !canAsk(context.output) || !status.quorum)
     return askForSetup(context, status, logIn, setUpThere)
-  let latest = status
+  let [isSettled, latest] = [false, status]
   const error = await attempt(context, async () => {
-    await askToRemoveReplaced(context)
+    isSettled = await askToRemoveReplaced(context)
     latest = (await readFullyLoadedStatus(context, FIND_DEVICES_MS)).status
     return []
   })
-  if (error !== null) return false
-  await askForSetup(context, latest, logIn, setUpThere)
-  return true
+  if (error !== null) return isSettled
+  return (await askForSetup(context, latest, logIn, setUpThere)) || isSettled
 }
 
-/** An earlier installation of this device keeps its vote. */
-async function askToRemoveReplaced(context: Context): Promise<void> {
+/**
+ * An earlier installation of this device keeps its vote.
+ *
+ * @returns false if the question stays open, because there is no quorum for a removal.
+ */
+async function askToRemoveReplaced(context: Context): Promise<boolean> {
   // A device that has just joined may not have found another one of the same name yet.
   const found = await withSession(context, async (session) => {
     await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
     await waitUntil(session, context.signal, FIND_DEVICES_MS, (now) => replacedIn(now).length === 0)
     return session.status()
   })
-  if (!found.quorum) return
+  if (!found.quorum) return false
   for (const { id, name } of replacedIn(found)) {
     const question = `This login still lists ${quote(name)}, which this device can't reach. If this device replaces it, as after a reinstall, it should go. Remove it?`
     if (!(await confirmed(question, context.signal))) continue
@@ -84,6 +87,7 @@ async function askToRemoveReplaced(context: Context): Promise<void> {
       }),
     )
   }
+  return true
 }
 
 function replacedIn(status: ClusterStatus): ClusterStatus["members"] {
