@@ -152,7 +152,8 @@ export class ReadSchedule {
 
   readEnded(): void {
     this.#attempts += 1
-    this.#last = { reason: "unchanged", atMs: this.#clock.nowMs() }
+    // A read that was overtaken says nothing about the newest version, so no pause follows it.
+    this.#last = this.#mustRead ? null : { reason: "unchanged", atMs: this.#clock.nowMs() }
   }
 
   /** A read or a write has failed, or the object can't be used. */
