@@ -181,8 +181,12 @@ export class TokenSession {
       const rest = { ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }
       return this.#getAfter(rest, async (wait) => {
         await this.#feed.readStore(wait)
-        const isHolderBack = cause === "stuck" && !needsLoginFirst(coordinator.status())
-        if ((coordinator.token()?.epoch ?? 0) <= epoch && !isHolderBack) throw error
+        const now = coordinator.status()
+        // An outdated application sees no token of the new login.
+        const hasNewLogin =
+          (coordinator.token()?.epoch ?? 0) > epoch || now.cause === "app_outdated"
+        const isHolderBack = cause === "stuck" && !needsLoginFirst(now)
+        if (!hasNewLogin && !isHolderBack) throw error
       })
     }
   }
