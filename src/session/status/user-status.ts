@@ -76,9 +76,11 @@ export class UserStatus {
   }
 
   /** A rejection in the log isn't certain any more if the next attempt is due. */
-  #retriesRejection({ cause, holder, inDoubtSince, nextAttemptAt, stage }: ClusterStatus): boolean {
+  #retriesRejection(status: ClusterStatus): boolean {
+    const { cause, holder, inDoubtSince, nextAttemptAt, stage, storageWitness } = status
     // While the request for the lock is on its way, the status has neither a time nor a holder.
-    const isAsking = this.#last?.cause === "token_pending" && this.#last.holder === null
+    const wasAsking = this.#last?.cause === "token_pending" && this.#last.holder === null
+    const isAsking = wasAsking || storageWitness === "ok"
     const isSoon =
       nextAttemptAt === null ? isAsking : nextAttemptAt < this.#clock.wallMs() + EXPLAIN_MS
     const isDue = holder !== null || isSoon
