@@ -86,6 +86,16 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 7021, one grant, revokes families, m0 logs in, m0 sleeps, m0 meets invalid_client, m0 loses power before the response, m0 follows the advice, m0 comes home, all sleep for three months, five minutes pass, m1 takes over if that is safe, five minutes pass, m0 quits and stops its committer, m0 is killed before it commits a 409, the storage fails, m0 travels if it works alone, m0 loses power with a new token, the storage is back, m0 is reinstalled, m1 has its token rejected, m0 waits for the recovery, m0 forces a refresh",
   "the predicted resend includes the wait that a sleep has interrupted":
     "seed 7045, fast storage, revokes families, m0 meets an empty response, m1 sleeps, m0 logs in, m0 comes home, m1 comes home, m1 logs in, m0 loses a replaceable peer, m1 takes over if that is safe, m1 comes home, the storage is back, m1 meets a redirect, m1 is killed during a refresh, m1 meets text before the response, m1 meets missing metadata, m1 loses power, m0 wakes after two hours, m0 meets a 503 with Retry-After, m1 meets a 502, all sleep for three months, m0 comes home",
+  "a holder that is apart finds the login of two devices that one of them has led":
+    "three computers, m0 hands over to its successor, m0 meets a 502, m2 comes home, m1 meets text before the response, m1 comes home, m1 follows the advice",
+  "it finds their logout too, and doesn't resend":
+    "three computers, m0 hands over to its successor, m0 meets a 502, m2 comes home, m1 meets text before the response, m1 comes home, m1 logs out",
+  "news that comes during a read of the storage is read at once":
+    "three computers, fast storage, m0 comes home, m1 comes home, m0 logs out and revokes, m0 asks before and after a sleep, m2 follows the advice",
+  "an outdated application that starts after a logout is told to update":
+    "m0 is updated with another server, m0 logs out and revokes, two months pass, m0 logs in, m1 boots before its network is up",
+  "an old rejection of the client isn't shown while the lock is on its way to the storage":
+    "m0 quits during a refresh, m1 logs in, m1 meets unauthorized_client, m1 loses power",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {
