@@ -9,6 +9,7 @@ import { assembleMember } from "./assemble.ts"
 import { type CommandHooks, memberCommands } from "./commands.ts"
 import type { Member } from "./member.ts"
 import { TakeOverCommand } from "./login/take-over.ts"
+import { PEERS_MS } from "./raft/views.ts"
 import type { MemberOptions, StorageWitnessLink } from "./types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */
@@ -109,9 +110,6 @@ export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCo
     watchStatus: (listener) => loginRunner.changes.subscribe(listener),
   }
 }
-
-/** How long a caller waits for peers that may be about to connect, in ms. */
-const PEERS_MS = 1_000
 
 async function catchUp(member: Member, options: ClusterCoordinatorOptions): Promise<void> {
   await (options.storageWitness?.look() ?? hearFromPeers(member))

@@ -52,7 +52,7 @@ export class TakeOverCommand {
   async preview(): Promise<TakeOverPreview> {
     const { clock, views } = this.#options
     await views.retryStorage()
-    const { risk } = this.#assess({ isConfirmed: await views.tryConfirm() })
+    const { risk } = await this.#confirmAndAssess()
     const lock = views.applied.lock?.number ?? null
     this.#preview = { lock, isSafe: risk.type === "safe", untilMs: clock.nowMs() + PREVIEW_MS }
     return risk
@@ -88,13 +88,20 @@ export class TakeOverCommand {
   /** After a safe preview the user has accepted no risk, so this waits briefly for the quorum. */
   async #assessAgain({ isSafe }: Seen): Promise<Assessment> {
     const { views } = this.#options
-    const first = this.#assess({ isConfirmed: await views.tryConfirm() })
+    const first = await this.#confirmAndAssess()
     if (!isSafe || first.risk.type !== "risky" || first.risk.because !== "no_quorum") return first
     const isConfirmed = await views.confirmed(QUORUM_MS).then(
       () => true,
       () => false,
     )
     return this.#assess({ isConfirmed })
+  }
+
+  async #confirmAndAssess(): Promise<Assessment> {
+    const { views } = this.#options
+    // No other result advises a login, and a peer may already have one.
+    if (this.#assess({ isConfirmed: false }).risk.type === "hopeless") await views.awaitPeers()
+    return this.#assess({ isConfirmed: await views.tryConfirm() })
   }
 
   #takePreview(): Seen | null {

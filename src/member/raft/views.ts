@@ -34,6 +34,8 @@ export interface LogViewsOptions {
 
 /** How long a confirmation may delay work that can do without it, in ms. */
 const OPTIONAL_MS = 10_000
+/** How long a caller waits for peers that may be about to connect, in ms. */
+export const PEERS_MS = 1_000
 
 export class LogViews {
   readonly #options: LogViewsOptions
@@ -97,6 +99,12 @@ export class LogViews {
   async retryStorage(): Promise<void> {
     const { expectsQuorum, storageWitness } = this.#options
     if (storageWitness?.isResponding === false && !expectsQuorum()) await storageWitness.look()
+  }
+
+  /** After a start or a sleep, no quorum is expected until the peers have connected. */
+  async awaitPeers(): Promise<void> {
+    const { expectsQuorum, proposals } = this.#options
+    await proposals.until(expectsQuorum, PEERS_MS).catch(() => {})
   }
 
   /** Waits until the condition holds, but only while a quorum is expected. */
