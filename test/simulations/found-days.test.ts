@@ -96,6 +96,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "m0 is updated with another server, m0 logs out and revokes, two months pass, m0 logs in, m1 boots before its network is up",
   "an old rejection of the client isn't shown while the lock is on its way to the storage":
     "m0 quits during a refresh, m1 logs in, m1 meets unauthorized_client, m1 loses power",
+  "a takeover right after a start isn't called hopeless while a peer has a new login":
+    "three computers, no storage, m1 revokes and meets invalid_client, two months pass, m2 logs in, m1 follows the advice, m0 takes over if that is safe",
+  "a failFast call doesn't wait for an election among outdated voters":
+    "three computers, no storage, one grant, m1 waits through 15 s without the server, m2 logs in, all sleep for three months, m1 is updated with another server, m0 needs a token at once",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

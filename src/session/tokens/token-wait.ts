@@ -36,6 +36,11 @@ import type { AttemptEvent, GetTokenOptions } from "../types.ts"
  * that the problem is over.
  */
 const OLD_PROBLEM_MS = 250
+/**
+ * For how many searches a `failFast` call waits for an election among devices. If the voters have
+ * changed without this member, it may reach a majority of the old ones and never get a leader.
+ */
+const ELECTION_ROUNDS = 3
 
 interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> {
   readonly timeoutMs: number
@@ -165,14 +170,16 @@ export class TokenWait {
   }
 
   /** Without a quorum no attempt starts, so the search for one counts as the single attempt. */
-  #limitQuorumSearch(): void {
+  #limitQuorumSearch(failedRounds = 0): void {
     const { clock, refreshesWithoutQuorum, status } = this.#options
     this.#cancelSearch = clock.timer(clock.nowMs() + QUORUM_SEARCH_MS, () => {
       const now = status()
       if (needsLoginFirst(now)) return this.fail(loginRequired(now))
       const hasFallback =
         now.standby === "ready" || now.standby === "active" || refreshesWithoutQuorum()
-      if (hasFallback || !lacksVoters(now)) this.#limitQuorumSearch()
+      const failed = now.quorum || now.storageWitness === "ok" ? 0 : failedRounds + 1
+      if (hasFallback || (!lacksVoters(now) && failed < ELECTION_ROUNDS))
+        this.#limitQuorumSearch(failed)
       else this.fail(quorumNotFound(now))
     })
   }
