@@ -6,9 +6,11 @@
 
 import { spawn } from "node:child_process"
 import { randomInt, randomUUID } from "node:crypto"
+import { once } from "node:events"
 import { globSync, mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { constants, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
+import { text } from "node:stream/consumers"
 
 import { toolArguments } from "../cluster/tool-arguments.ts"
 import { unableHere } from "../test/external/programs.ts"
@@ -18,6 +20,7 @@ import { expressionOf, type TagFilter, testFiles, type Tier } from "./test-tiers
 
 const ROOT = join(import.meta.dirname, "..")
 const VITEST = join(ROOT, "node_modules/vitest/vitest.mjs")
+const SIMULATE = join(ROOT, "cluster/simulate.ts")
 /** The exit code of a program that Ctrl-C has ended. */
 const STOPPED = 130
 /** The arguments of `npm run simulate` for each search with fresh seeds. */
@@ -27,6 +30,8 @@ const SEARCHES = [
   "--seeds 200 --storage",
   "--seeds 200 --votes",
 ]
+/** The same for the exhaustive searches. Their results don't depend on the machine's load. */
+const ENUMERATIONS = ["--sequences 4", "--days 4"]
 
 const QUICK: TagFilter = { noneOf: ["long", "full", "thorough"] }
 const GATE: TagFilter = { noneOf: ["full", "thorough"] }
@@ -65,9 +70,9 @@ async function run(
     stdio: ["ignore", "inherit", isRead ? "pipe" : "inherit"],
   })
   let output = ""
-  child.stderr?.setEncoding("utf8").on("data", (text: string) => {
-    output += text
-    process.stderr.write(text)
+  child.stderr?.setEncoding("utf8").on("data", (chunk: string) => {
+    output += chunk
+    process.stderr.write(chunk)
   })
   await new Promise((resolve) => child.once("close", resolve))
   if (process.exitCode === STOPPED) process.exit()
@@ -78,7 +83,25 @@ async function run(
 async function script(command: string): Promise<void> {
   process.stdout.write(`\n${command}\n`)
   const { code } = await run(command.split(" "))
+  countScript(command, code)
+}
+
+function countScript(command: string, code: number | null): void {
   results.push(code === 0 ? { ...NOTHING, passed: 1 } : { ...NOTHING, failed: [command] })
+}
+
+/** Runs the simulator in the time that the tests leave idle, and prints its output at the end. */
+async function simulateInBackground(search: string): Promise<void> {
+  const command = `npm run simulate -- ${search}`
+  const child = spawn(process.execPath, [SIMULATE, ...search.split(" ")], {
+    cwd: ROOT,
+    stdio: ["ignore", "pipe", "inherit"],
+  })
+  if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
+  const [output] = await Promise.all([text(child.stdout), once(child, "close")])
+  if (process.exitCode === STOPPED) return
+  process.stdout.write(`\n${command}\n${output}`)
+  countScript(command, child.exitCode)
 }
 
 async function tests(
@@ -133,6 +156,15 @@ async function full(): Promise<void> {
   for (const search of isWhole ? SEARCHES : []) {
     await script(`npm run simulate -- ${search} --from ${randomInt(1, 2 ** 30)}`)
   }
+  await Promise.all([isWhole && enumerations(), fullTests()])
+}
+
+async function enumerations(): Promise<void> {
+  for (const search of ENUMERATIONS)
+    if (process.exitCode !== STOPPED) await simulateInBackground(search)
+}
+
+async function fullTests(): Promise<void> {
   let files = filesOf("quick", "gate", "full")
   for (const { packages, tests: pattern } of unableHere()) {
     files = without(files, pattern, `needs these Debian packages: ${packages.join(" ")}`)
@@ -147,8 +179,6 @@ async function full(): Promise<void> {
   )
   // A browser, a store with three nodes or an editor fills the machine by itself.
   await tests(external, FULL, "--maxWorkers=1")
-  if (isWhole) await script("npm run simulate -- --sequences 4")
-  if (isWhole) await script("npm run simulate -- --days 4")
 }
 
 const reports = mkdtempSync(join(tmpdir(), "quorate-test-"))
