@@ -100,6 +100,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, no storage, m1 revokes and meets invalid_client, two months pass, m2 logs in, m1 follows the advice, m0 takes over if that is safe",
   "a failFast call doesn't wait for an election among outdated voters":
     "three computers, no storage, one grant, m1 waits through 15 s without the server, m2 logs in, all sleep for three months, m1 is updated with another server, m0 needs a token at once",
+  "the last voter's refusal to leave is the documented error":
+    "three computers, no storage, m2 logs in, m1 hands over to its successor, m0 shuts down, m2 leaves",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

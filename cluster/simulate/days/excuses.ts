@@ -42,7 +42,8 @@ export const NO_QUORUM: Excuse = {
     ensureLogin: UNDECIDED,
     takeOver: UNDECIDED,
     removeMember: UNDECIDED,
-    leave: UNDECIDED,
+    // A device that the others have left as the only voter says so at once.
+    leave: { ...UNDECIDED, LAST_VOTER: PROMPT_MS },
   },
   causes: /^no_quorum$/,
   isTransient: true,
