@@ -98,8 +98,8 @@ async function simulateInBackground(search: string): Promise<void> {
     stdio: ["ignore", "pipe", "inherit"],
   })
   if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW)
+  process.once("exit", () => child.kill())
   const [output] = await Promise.all([text(child.stdout), once(child, "close")])
-  if (process.exitCode === STOPPED) return
   process.stdout.write(`\n${command}\n${output}`)
   countScript(command, child.exitCode)
 }
@@ -157,6 +157,7 @@ async function full(): Promise<void> {
     await script(`npm run simulate -- ${search} --from ${randomInt(1, 2 ** 30)}`)
   }
   await Promise.all([isWhole && enumerations(), fullTests()])
+  if (process.exitCode === STOPPED) process.exit()
 }
 
 async function enumerations(): Promise<void> {
