@@ -80,8 +80,8 @@ export interface GetTokenOptions extends TokenTarget {
   readonly timeoutMs?: number | undefined
   /**
    * Makes a single attempt and fails with its cause, which suits short-lived commands. A search
-   * for a quorum fails after 5 s if too few voters can be reached. Without this option, quorate
-   * retries until `timeoutMs` has elapsed.
+   * for a quorum fails after 5 s if too few voters can be reached, and an election among devices
+   * after 15 s. Without this option, quorate retries until `timeoutMs` has elapsed.
    *
    * @defaultValue false
    */
