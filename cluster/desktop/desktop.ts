@@ -13,7 +13,7 @@ import { createInterface } from "node:readline"
 import type { Readable } from "node:stream"
 import { text } from "node:stream/consumers"
 import { setTimeout as pause } from "node:timers/promises"
-import { promisify } from "node:util"
+import { isDeepStrictEqual, promisify } from "node:util"
 
 export const DEMO: string = join(import.meta.dirname, "../../examples/desktop/slint/demo/main.ts")
 export const PANEL = "quorate demo"
@@ -103,14 +103,14 @@ export class Desktop {
     })
   }
 
-  /** Waits for a button, and clicks it. With `after`, it is the first one after that text. */
-  async click(title: string, label: string, after = ""): Promise<void> {
+  /** Waits for a button, and clicks it. With `after`, it follows that text in the same row. */
+  async click(title: string, label: string, after?: string): Promise<void> {
+    const look = async (): Promise<Element | undefined> =>
+      findButton((await this.elements(title)) ?? [], label, after)
     const { height, width, x, y } = await this.#until(title, label, async () => {
-      const all = (await this.elements(title)) ?? []
-      const from = all.findIndex((element) => element.text.startsWith(after))
-      return all.find(
-        (one, at) => from >= 0 && at >= from && one.role === "push button" && one.text === label,
-      )
+      // A window that changes while it is read may lack some of its elements.
+      const button = await look()
+      return isDeepStrictEqual(button, await look()) ? button : undefined
     })
     const middle = [x + width / 2, y + height / 2].map((value) => String(Math.round(value)))
     await this.#xdotool(title, "mousemove", "--window", "%1", ...middle, "click", "1")
@@ -167,6 +167,18 @@ export class Desktop {
     }
     throw new Error(`${title} never showed ${what}, but:\n${await this.text(title)}`)
   }
+}
+
+function findButton(all: readonly Element[], label: string, after?: string): Element | undefined {
+  return all.find((button, at) => {
+    if (button.role !== "push button" || button.text !== label) return false
+    const isBeside = ({ height, y }: Element): boolean =>
+      y < button.y + button.height && button.y < y + height
+    return (
+      after === undefined ||
+      all.slice(0, at).some((one) => one.text.startsWith(after) && isBeside(one))
+    )
+  })
 }
 
 /** @returns a function that reads the next line. */
