@@ -69,7 +69,8 @@ export interface GetTokenOptions extends TokenTarget {
   readonly rejected?: string | undefined
   /**
    * `cached-only` never refreshes. `force` refreshes even if the current token is valid, and is
-   * meant for an explicit request by the user.
+   * meant for an explicit request by the user. It accepts a token that another device got about two
+   * seconds before the call, or later.
    *
    * @defaultValue "refresh-if-needed"
    */
