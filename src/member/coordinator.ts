@@ -120,10 +120,11 @@ async function catchUp(member: Member, options: ClusterCoordinatorOptions): Prom
  * Peers announce every change, except to a member that sleeps. One of them may have a new login.
  */
 async function hearFromPeers({ context: { sleep }, replicatedLog }: Member): Promise<void> {
-  const { proposals, runner } = replicatedLog.parts
+  const { backlog, proposals, runner } = replicatedLog.parts
   sleep.check()
-  if (runner.decidesAlone || !sleep.mayHaveMissedEntries) return
-  await proposals.until(() => !sleep.mayHaveMissedEntries, PEERS_MS).catch(() => {})
+  // The leader's first message may only announce the entries.
+  const isCurrent = (): boolean => !sleep.mayHaveMissedEntries && backlog.isEmpty
+  if (!runner.decidesAlone) await proposals.until(isCurrent, PEERS_MS).catch(() => {})
 }
 
 /** After a start or a sleep, a lock holder that will resend looks absent until it has connected. */

@@ -102,6 +102,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, no storage, one grant, m1 waits through 15 s without the server, m2 logs in, all sleep for three months, m1 is updated with another server, m0 needs a token at once",
   "the last voter's refusal to leave is the documented error":
     "three computers, no storage, m2 logs in, m1 hands over to its successor, m0 shuts down, m2 leaves",
+  "a caller that has just woken gets the login that the leader has announced":
+    "three computers, no storage, m2 meets an unknown error code, m2 sleeps, m1 logs in, m2 waits for the recovery",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {
