@@ -104,6 +104,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, no storage, m2 logs in, m1 hands over to its successor, m0 shuts down, m2 leaves",
   "a caller that has just woken gets the login that the leader has announced":
     "three computers, no storage, m2 meets an unknown error code, m2 sleeps, m1 logs in, m2 waits for the recovery",
+  "the observer of a killed application doesn't stop its member":
+    "seed 515000292, fast storage, revokes families, m0 follows the advice, m1 is killed at each moment of a refresh, m0 meets invalid_client, the storage is back, the provider ends the grant, the storage is back, m0 logs in after a denial by the storage, the storage is back, m0 boots before its network is up, half an hour passes, m1 quits, the storage is back, m1 is updated with a scope, m1 waits for the recovery, m0 is killed during a refresh, the storage fails, m1 declines a login, m0 revokes and meets a 429, five minutes pass, m0 is killed before it commits a token",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

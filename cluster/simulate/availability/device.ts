@@ -121,7 +121,10 @@ export class Device {
     })
     this.#application = { clock, shared, fallback, coordinator, session }
     await fallback.start()
-    coordinator.subscribe((event) => happened(this, event))
+    coordinator.subscribe((event) => {
+      // The member may outlive the application, whose objects then still get its events.
+      if (this.#application?.coordinator === coordinator) happened(this, event)
+    })
   }
 
   /** Called when the member was built again, for example after it rejoined under a new ID. */
