@@ -13,7 +13,7 @@ import { createInterface } from "node:readline"
 import type { Readable } from "node:stream"
 import { text } from "node:stream/consumers"
 import { setTimeout as pause } from "node:timers/promises"
-import { isDeepStrictEqual, promisify } from "node:util"
+import { promisify } from "node:util"
 
 export const DEMO: string = join(import.meta.dirname, "../../examples/desktop/slint/demo/main.ts")
 export const PANEL = "quorate demo"
@@ -24,7 +24,7 @@ const PATIENCE_MS = 120_000
 const LOOK_MS = 150
 
 /** An element of a window. The coordinates are relative to the window. */
-export interface Element {
+interface Element {
   readonly role: string
   readonly text: string
   readonly x: number
@@ -77,41 +77,31 @@ export class Desktop {
     this.#demo = { child, output: text(child.stdout) }
   }
 
-  /** @returns null if the window isn't open. */
-  async elements(title: string): Promise<readonly Element[] | null> {
-    return JSON.parse(await this.#read(title)) as readonly Element[] | null
-  }
-
-  /** The texts of a window, one on each line. Empty if it isn't open. */
-  async text(title: string): Promise<string> {
-    return ((await this.elements(title)) ?? []).map((element) => element.text).join("\n")
+  /** Waits until the window is open. @returns its texts, one on each line. */
+  text(title: string): Promise<string> {
+    return this.#until(title, "anything", textOf)
   }
 
   /** Waits until the window's text matches. @returns the first group, or else the match. */
   shows(title: string, pattern: RegExp): Promise<string> {
-    return this.#until(title, pattern, async () => {
-      const found = pattern.exec(await this.text(title))
+    return this.#until(title, pattern, (elements) => {
+      const found = pattern.exec(textOf(elements))
       return found?.[1] ?? found?.[0]
     })
   }
 
   /** Waits until the window is open, and its text doesn't match. */
   async hides(title: string, pattern: RegExp): Promise<void> {
-    await this.#until(title, `a page without ${pattern}`, async () => {
-      const shown = await this.text(title)
-      return shown === "" || pattern.test(shown) ? undefined : shown
-    })
+    await this.#until(title, `a page without ${pattern}`, (elements) =>
+      pattern.test(textOf(elements)) ? undefined : elements,
+    )
   }
 
   /** Waits for a button, and clicks it. With `after`, it follows that text in the same row. */
   async click(title: string, label: string, after?: string): Promise<void> {
-    const look = async (): Promise<Element | undefined> =>
-      findButton((await this.elements(title)) ?? [], label, after)
-    const { height, width, x, y } = await this.#until(title, label, async () => {
-      // A window that changes while it is read may lack some of its elements.
-      const button = await look()
-      return isDeepStrictEqual(button, await look()) ? button : undefined
-    })
+    const { height, width, x, y } = await this.#until(title, label, (elements) =>
+      findButton(elements, label, after),
+    )
     const middle = [x + width / 2, y + height / 2].map((value) => String(Math.round(value)))
     await this.#xdotool(title, "mousemove", "--window", "%1", ...middle, "click", "1")
   }
@@ -154,19 +144,35 @@ export class Desktop {
     return child
   }
 
+  /**
+   * A window that changes while it is read may lack some of its elements, or all of them. So a read
+   * counts only if the one before it has found the same layout.
+   */
   async #until<T>(
     title: string,
     what: RegExp | string,
-    look: () => Promise<T | undefined>,
+    find: (elements: readonly Element[]) => T | undefined,
   ): Promise<T> {
     const endsAtMs = performance.now() + PATIENCE_MS
+    let elements: readonly Element[] = []
     while (performance.now() < endsAtMs && this.#demo?.child.exitCode === null) {
-      const found = await look()
-      if (found !== undefined) return found
-      await pause(LOOK_MS)
+      const before = elements
+      elements = (JSON.parse(await this.#read(title)) as readonly Element[] | null) ?? []
+      const found = elements.length > 0 ? find(elements) : undefined
+      if (found === undefined) await pause(LOOK_MS)
+      else if (layoutOf(before) === layoutOf(elements)) return found
     }
-    throw new Error(`${title} never showed ${what}, but:\n${await this.text(title)}`)
+    throw new Error(`${title} never showed ${what}, but:\n${textOf(elements)}`)
   }
+}
+
+function textOf(elements: readonly Element[]): string {
+  return elements.map((element) => element.text).join("\n")
+}
+
+/** Leaves out what a countdown changes each second: the texts and their horizontal extent. */
+function layoutOf(elements: readonly Element[]): string {
+  return elements.map(({ role, y }) => `${role} ${y}`).join()
 }
 
 function findButton(all: readonly Element[], label: string, after?: string): Element | undefined {
