@@ -106,6 +106,22 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, no storage, m2 meets an unknown error code, m2 sleeps, m1 logs in, m2 waits for the recovery",
   "the observer of a killed application doesn't stop its member":
     "seed 515000292, fast storage, revokes families, m0 follows the advice, m1 is killed at each moment of a refresh, m0 meets invalid_client, the storage is back, the provider ends the grant, the storage is back, m0 logs in after a denial by the storage, the storage is back, m0 boots before its network is up, half an hour passes, m1 quits, the storage is back, m1 is updated with a scope, m1 waits for the recovery, m0 is killed during a refresh, the storage fails, m1 declines a login, m0 revokes and meets a 429, five minutes pass, m0 is killed before it commits a token",
+  "the advice isn't blamed for a response that the network has lost":
+    "three computers, no storage, m2 goes away, m1 meets a lost response, m2 follows the advice",
+  "after a boot, a Retry-After counts from the first quorum":
+    "three computers, no storage, m0 meets a 429, two months pass, m1 loses a replaceable peer, half an hour passes, m0 follows the advice",
+  "a holder that has restarted without a quorum resends only for a caller":
+    "m0 logs in, m0 meets a 502, the storage fails, m0 is updated with another server",
+  "a failure that no attempt has met blocks nothing":
+    "m1 meets a 500 with invalid_grant, all sleep for three months, m1 follows the advice, m1 declines a login, m0 meets a 409",
+  "a peer passes on the logout of an absent device":
+    "three computers, no storage, m2 follows the advice, m0 meets an empty response, m2 shuts down, m0 loses power, m2 revokes and meets a 502, m1 follows the advice, two months pass",
+  "a device without a quorum can't know that a new login has ended the doubt":
+    "three computers, no storage, m1 follows the advice, m2 follows the advice, m0 meets a 502, all sleep for three months, m2 follows the advice, m2 sleeps, m1 follows the advice",
+  "a failFast call ends with the request that was already hanging":
+    "m0 meets a lost response, m0 gets a login without a refresh token, m0 needs a token at once",
+  "a rejection is reported only after the wait that follows a resend":
+    "three computers, m1 meets a 502, m1 wakes after two hours, the provider ends the grant",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -16,6 +16,7 @@
 
 import type { Judge } from "../story/judge.ts"
 import {
+  AFTER_RESEND,
   type Command,
   COMMAND_MS,
   type Deadlines,
@@ -66,7 +67,7 @@ export interface Served {
 interface Failure {
   readonly code: string
   readonly tookMs: number
-  /** How long a backoff, or the wait for a resend, has delayed the call's first attempt. */
+  /** How long a backoff, or the wait for an earlier request, has delayed the call's first attempt. */
   readonly pausedMs: number
 }
 
@@ -216,13 +217,17 @@ export class CallJudge {
     if (wish.rejected !== undefined) this.#unwanted.add(wish.rejected)
     const call = this.#begin(device)
     this.obstacles.called(device)
-    const isPaused = this.obstacles.isBackingOff || call.excuses.has(IN_DOUBT)
+    const isPaused =
+      this.obstacles.isBackingOff || call.excuses.has(IN_DOUBT) || call.excuses.has(AFTER_RESEND)
+    const hangsMs = Math.floor(this.obstacles.hangsForMs(device))
     return Object.assign(call, {
       failed: (code: string) => {
         const [tookMs, late] = [this.#end(call), this.#late(call)]
         return () => {
           this.#noteAttempt(call)
-          const pausedMs = isPaused ? (call.attemptAtMs ?? call.startMs) - call.startMs : 0
+          const pausedMs = isPaused
+            ? (call.attemptAtMs ?? call.startMs + hangsMs) - call.startMs
+            : 0
           return this.#wrongError(call, wish, { code, pausedMs, tookMs }) ?? late
         }
       },

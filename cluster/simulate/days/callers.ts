@@ -166,7 +166,7 @@ export async function askAroundSleep(day: OrdinaryDay, device: Device): Promise<
 /** A rejection that is blamed on the network is worth an attempt in the next one. */
 export async function changeNetwork(day: OrdinaryDay, device: Device): Promise<void> {
   if (day.excuses(device).every(({ causes }) => causes.test("refused_place_")))
-    day.calls.obstacles.retryRequested()
+    day.calls.obstacles.retryRequested(device.name)
   device.application.session.resume()
   await day.pause()
   await needToken(day, device)

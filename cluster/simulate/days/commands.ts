@@ -186,12 +186,24 @@ export async function remove(day: OrdinaryDay, device: Device, other: Device): P
   const { session } = device.application
   const isLast = around.devices.filter((one) => around.isMember(one)).length === 1
   if (isLast || !around.isMember(other)) return
+  // Without a quorum, the user can't choose a device whose admission this one has missed.
+  const isListed = day.screenOf(device).status.members.some(({ id }) => id === other.member.id)
+  if (!isListed && !around.hasQuorum(device)) return
   const run = (): Promise<unknown> => {
     around.dismiss(other)
     return other === device ? session.leave() : session.removeMember(other.member.id)
   }
-  const { code } = await give(day, device, other === device ? "leave" : "removeMember", run)
+  const command = other === device ? "leave" : "removeMember"
+  const isRefused = command === "leave" && isLastVoter(day, device)
+  const { code } = await give(day, device, command, run, isRefused ? { LAST_VOTER: PROMPT_MS } : {})
   if (code === null) calls.removed(other.name)
   // After `NO_QUORUM`, the command may still take effect.
   else if (code !== "NO_QUORUM") around.keep(other)
+}
+
+/** True if the others have left this device with the only vote, and it has no certain quorum. */
+function isLastVoter({ around }: OrdinaryDay, device: Device): boolean {
+  const { members } = device.status()
+  const voters = members.filter(({ capability, role }) => capability === "full" && role === "voter")
+  return !around.hasQuorum(device) && voters.every(({ self }) => self)
 }

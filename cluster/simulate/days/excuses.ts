@@ -42,8 +42,7 @@ export const NO_QUORUM: Excuse = {
     ensureLogin: UNDECIDED,
     takeOver: UNDECIDED,
     removeMember: UNDECIDED,
-    // A device that the others have left as the only voter says so at once.
-    leave: { ...UNDECIDED, LAST_VOTER: PROMPT_MS },
+    leave: UNDECIDED,
   },
   causes: /^no_quorum$/,
   isTransient: true,

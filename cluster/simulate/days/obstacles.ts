@@ -58,6 +58,8 @@ interface Logout {
   readonly atMs: number
   /** The logins that it certainly ends. It may end those that its device had missed, too. */
   readonly ends: readonly object[]
+  /** The devices that its news can have reached, from one peer to the next. */
+  readonly knownOn: Set<string>
 }
 
 export class Obstacles {
@@ -73,12 +75,15 @@ export class Obstacles {
   readonly #withoutCaller = new Set<string>()
   /** When each device had its first caller since the last request. An idle one reads nothing. */
   readonly #firstCallAtMs = new Map<string, number>()
+  /** When each device first had a quorum in its present run. Only then does it apply its log. */
+  readonly #firstQuorumAtMs = new Map<string, number>()
   #request: Request | null = null
-  /** The in-doubt request at each device's removal. The device can't read how that has ended. */
-  readonly #inDoubtAtRemoval = new Map<string, Request | null>()
+  /** The in-doubt request at each device's loss of the quorum. It can't read how that has ended. */
+  readonly #lastSeenInDoubt = new Map<string, Request | null>()
   /** The failures since the last success, and until when each may delay the next attempt. */
   readonly #failures = new Map<ServerFailure, number>()
   #failedRequests = 0
+  #serverWorkedAtMs = -Infinity
   #authorized: { readonly refreshToken: string; readonly atMs: number } | null = null
   /** The logins for which the server has refused a refresh as too early. */
   readonly #lateLogins = new Set<object>()
@@ -103,23 +108,32 @@ export class Obstacles {
       const waitMs = this.#running.has(device) ? COMMIT_AFTER_OUTAGE_MS : COMMIT_MS
       if (!facts.hasQuorum(device)) this.#caughtUpAtMs.delete(device)
       else if (!this.#caughtUpAtMs.has(device)) this.#caughtUpAtMs.set(device, nowMs + waitMs)
+      if (facts.hasQuorum(device) && !this.#firstQuorumAtMs.has(device))
+        this.#firstQuorumAtMs.set(device, nowMs)
       if (facts.isRunning(device)) this.#running.set(device, this.#running.get(device) ?? nowMs)
       else this.#running.delete(device)
-      if (facts.quitAtMs(device) !== null) this.#withoutCaller.add(device)
-      if (facts.isMember(device)) this.#inDoubtAtRemoval.delete(device)
-      else if (!this.#inDoubtAtRemoval.has(device))
-        this.#inDoubtAtRemoval.set(device, request && this.#isInDoubt(request) ? request : null)
+      if (facts.hasQuorum(device)) this.#lastSeenInDoubt.delete(device)
+      else if (!this.#lastSeenInDoubt.has(device))
+        this.#lastSeenInDoubt.set(device, request && this.#isInDoubt(request) ? request : null)
     }
     if (request !== null && nowMs >= this.#actsAtMs(request.device, request.atMs + COMMIT_MS))
       request.isCommitted = true
-    if (failure !== null) {
+    if (failure === null) this.#serverWorkedAtMs = nowMs
+    else {
       const { pauseMs, laterPauseMs = pauseMs } = failure
       const untilMs = nowMs + (this.#failedRequests > 1 ? laterPauseMs : pauseMs)
-      this.#failures.set(failure, Math.max(untilMs, this.#heldUntilMs(failure)))
+      // A failure that no attempt has met causes no backoff.
+      if (facts.attemptAtMs() >= this.#serverWorkedAtMs)
+        this.#failures.set(failure, Math.max(untilMs, this.#heldUntilMs(failure)))
+      else if (!this.#failures.has(failure)) this.#failures.set(failure, -Infinity)
     }
-    for (const logout of this.#logouts)
+    for (const logout of this.#logouts) {
+      for (const one of logout.knownOn)
+        for (const peer of facts.devices())
+          if (facts.areConnected(one, peer)) logout.knownOn.add(peer)
       if (nowMs >= logout.atMs + COMMIT_MS && this.#isCaughtUp(logout.device))
         this.#committed(logout)
+    }
   }
 
   // -- what happens -----------------------------------------------------------------------------
@@ -157,6 +171,10 @@ export class Obstacles {
 
   lostPower(device: string): void {
     this.#withoutTime.add(device)
+  }
+
+  restarted(device: string): void {
+    if (!this.#facts.hasQuorum(device)) this.#firstQuorumAtMs.delete(device)
     this.#withoutCaller.add(device)
   }
 
@@ -184,8 +202,9 @@ export class Obstacles {
       if (logout.device !== device) this.#withheld.push([logout.device, refreshToken])
   }
 
-  /** The user has pressed "try now". That ends the backoff after a rejection. */
-  retryRequested(): void {
+  /** The user has pressed "try now". With a quorum, that ends the backoff after a rejection. */
+  retryRequested(device: string): void {
+    if (!this.#facts.hasQuorum(device)) return
     for (const failure of this.#failures.keys())
       if (failure.laterPauseMs !== undefined)
         this.#failures.set(failure, this.#heldUntilMs(failure))
@@ -202,7 +221,10 @@ export class Obstacles {
     this.#isLoggingOut = true
     return () => {
       this.#isLoggingOut = false
-      this.#logouts = [...this.#logouts, { device, atMs: this.#facts.nowMs(), ends }]
+      this.#logouts = [
+        ...this.#logouts,
+        { device, atMs: this.#facts.nowMs(), ends, knownOn: new Set([device]) },
+      ]
       this.#loggedOutDevices.add(device)
     }
   }
@@ -249,6 +271,13 @@ export class Obstacles {
     return hasPause || this.#failedRequests > 0
   }
 
+  /** For how much longer the device waits for a response that will never come, in ms. */
+  hangsForMs(device: string): number {
+    const request = this.#request
+    if (request?.device !== device || request.failure?.token !== "in doubt") return 0
+    return Math.max(failedAtMs(request) - this.#facts.nowMs(), 0)
+  }
+
   startsNow(device: string): boolean {
     return this.#running.get(device) === this.#facts.nowMs()
   }
@@ -274,8 +303,7 @@ export class Obstacles {
     if (!facts.isMember(device)) excuses.push(EXCUSE.REMOVED)
     else if (this.#loggedOutDevices.has(device)) excuses.push(EXCUSE.LOGGED_OUT)
     if (!facts.hasQuorum(device)) excuses.push(EXCUSE.NO_QUORUM)
-    const lastSeenMs = this.#inDoubtAtRemoval.get(device)?.atMs ?? Infinity
-    if (facts.nowMs() >= lastSeenMs + STUCK_MS) excuses.push(EXCUSE.STUCK)
+    if (this.#isLeftStuck(device)) excuses.push(EXCUSE.STUCK)
     if (this.#hasEnded(device)) excuses.push(EXCUSE.ENDED)
     const newest = this.#judge.newest()
     for (const token of [newest, this.#committing]) {
@@ -295,11 +323,18 @@ export class Obstacles {
     return [...excuses, ...this.#byLastRequest(device)]
   }
 
+  #isLeftStuck(device: string): boolean {
+    const [request, facts] = [this.#lastSeenInDoubt.get(device), this.#facts]
+    if (request == null || facts.nowMs() < request.atMs + STUCK_MS) return false
+    return !facts.isMember(device) || !facts.areConnected(device, request.device)
+  }
+
   /** A device that only guesses the server's time can't tell how much of a wait has passed. */
   #waitsRestartAtMs(device: string): number {
     if (!this.#withoutTime.has(device)) return -Infinity
     return Math.max(
       this.#running.get(device) ?? -Infinity,
+      this.#firstQuorumAtMs.get(device) ?? -Infinity,
       this.#firstCallAtMs.get(device) ?? -Infinity,
     )
   }
@@ -332,12 +367,8 @@ export class Obstacles {
     if (this.#facts.hasQuorum(device)) return false
     const login = this.#judge.loginsServed(device).at(-1)
     if (login === undefined) return false
-    return (
-      this.#loggedOutLogins.has(login) ||
-      this.#logouts.some(
-        (one) => one.ends.includes(login) && this.#facts.areConnected(device, one.device),
-      )
-    )
+    if (this.#loggedOutLogins.has(login)) return true
+    return this.#logouts.some(({ ends, knownOn }) => ends.includes(login) && knownOn.has(device))
   }
 
   #byLastRequest(device: string): readonly Excuse[] {

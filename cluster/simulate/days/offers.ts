@@ -22,7 +22,8 @@ export async function followAdvice(day: OrdinaryDay, device: Device): Promise<vo
     await day.pause()
     if ((await needToken(day, device)) !== null) break
   }
-  if (before !== null && day.judge.working() === null)
+  // The judge hears of a lost response only when its sender gives up.
+  if (before !== null && !day.judge.neverArrived(before) && day.judge.working() === null)
     day.report(`rule 8: the advice on ${device.name} has cost the login, although ${before} worked`)
 }
 
@@ -48,7 +49,7 @@ function safeSteps(day: OrdinaryDay, device: Device): readonly (() => Promise<un
 
 /** "Try now" ends a backoff, unless the server has asked for it. */
 async function retry(day: OrdinaryDay, device: Device): Promise<void> {
-  day.calls.obstacles.retryRequested()
+  day.calls.obstacles.retryRequested(device.name)
   await needToken(day, device, { mode: "force", failFast: true })
 }
 

@@ -66,7 +66,10 @@ export class OrdinaryDay {
     provider.update = () => this.calls.update()
     this.around = new Surroundings(home, {
       update: provider.update,
-      started: (device) => this.#started(device),
+      started: (device) => {
+        this.calls.obstacles.restarted(device.name)
+        this.#started(device)
+      },
       lostPower: (device) => this.calls.obstacles.lostPower(device.name),
       woke: ({ name }, sleptAtMs) => {
         this.calls.obstacles.woke(name, sleptAtMs)

@@ -140,7 +140,12 @@ export class Judge {
   working(): string | null {
     if (this.#inUse === null || this.#inUse.isOver) return null
     const { newest } = this.#inUse
-    return this.#uses.some((use) => use.successor === newest && this.#isLost(use)) ? null : newest
+    return this.neverArrived(newest) ? null : newest
+  }
+
+  /** True if the story has destroyed the response that had this token. */
+  neverArrived(refreshToken: string): boolean {
+    return this.#uses.some((use) => use.successor === refreshToken && this.#isLost(use))
   }
 
   /** The newest refresh token of the grant in use, whether or not it works. */
