@@ -40,7 +40,8 @@ export function recordLeaderFound(s: State): void {
   s.waitingForLeaderSince = null
   s.hasOwnDemand = false
   s.failedSearches = NO_FAILED_SEARCHES
-  if (s.attempts === 0) return
+  // A delay that was drawn from a longer timeout would hold up the next election.
+  if (s.attempts === 0 && s.electionDelay <= 2 * s.timeoutMs) return
   s.attempts = 0
   drawElectionDelay(s)
 }
