@@ -35,6 +35,9 @@ export type StatusMeaning =
   /** 1xx, which is not a response of a token endpoint. */
   | "misunderstood"
 
+/** For a server that says "later" without a time. */
+export const RETRY_DELAY_MS_DEFAULT = 30_000
+
 const MEANINGS: ReadonlyMap<number, StatusMeaning> = new Map([
   [409, "conflict"],
   [429, "busy"],

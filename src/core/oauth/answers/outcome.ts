@@ -11,7 +11,12 @@
 import { decodeResponseText, findFields, hasToken } from "./response-fields.ts"
 import { isCauseCode } from "../cause.ts"
 import { findError, isErrorBody } from "./dialects.ts"
-import { causeOfStatus, isUndeliveredResponse, meaningOfStatus } from "./http-status.ts"
+import {
+  causeOfStatus,
+  isUndeliveredResponse,
+  meaningOfStatus,
+  RETRY_DELAY_MS_DEFAULT,
+} from "./http-status.ts"
 import { fieldFinder, isJsonObject, type JsonObject, parseJson } from "../json.ts"
 import {
   BOT_CHALLENGE_CAUSE,
@@ -27,8 +32,6 @@ import { EMPTY_400_ISSUER_PATTERN } from "../servers/refusals.ts"
 import type { Exchange, Outcome, RefusalReason } from "../types.ts"
 
 const UNSENDABLE = /^(?:INVALID_URL|INSECURE_URL|ERR_INVALID_[A-Z_]+)$/
-/** For a server that says "later" without a time. */
-const RETRY_DELAY_MS_DEFAULT = 30_000
 /** The server behind a proxy may be restarting. The usual backoff soon exceeds this delay. */
 export const UNREACHABLE_RETRY_MS = 1_000
 /** A proxy that rejects a password may lock the account after a few attempts. */

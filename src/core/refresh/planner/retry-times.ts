@@ -10,6 +10,7 @@
  */
 
 import { type Random, randomBetween, seededRandom, seedOf } from "../../base/random.ts"
+import { RETRY_DELAY_MS_DEFAULT } from "../../oauth/answers/http-status.ts"
 import { serverCodeFromTargetCause } from "../../oauth/answers/refused-target.ts"
 import type { CauseCode } from "../../oauth/types.ts"
 import { issueDateErrorMs, withCorrectedIssueDate } from "../issue-date.ts"
@@ -184,7 +185,9 @@ export class RetryTimes {
 
   /** When the server asked for the delay, by the server's time. */
   #answeredMs({ delayMs, notBeforeMs }: Pause, cause: CauseCode | null, at: ClockReadings): number {
-    if (cause === PROXY_REJECTION) return this.#rejectedAtMs(notBeforeMs - delayMs, at)
+    // The log doesn't say whether the server has named a delay, so the default is a backoff.
+    const isBackoff = cause === PROXY_REJECTION || delayMs === RETRY_DELAY_MS_DEFAULT
+    if (isBackoff) return this.#rejectedAtMs(notBeforeMs - delayMs, at)
     return correctedTime(notBeforeMs - delayMs, this.#heard.failureMs, at)
   }
 
