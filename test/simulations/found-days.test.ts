@@ -126,6 +126,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 506935994, three computers, one grant, revokes families, m0 is killed during a refresh, m2 logs in, m0 comes home, m1 follows the advice, m1 quits, m1 follows the advice, m1 sleeps, m2 loses a replaceable peer, all sleep for three months, m2 needs a token at once, the storage is back, m1 comes home, two hours pass, the storage fails, m1 meets a lost response, m1 travels if it works alone, m0 is reinstalled, m2 is updated with a scope, m0 waits for the recovery, m1 loses power before the response",
   "a boot doesn't restart the backoff after an old 521":
     "fast storage, m1 meets a 521, all sleep for three months, m0 boots before its network is up",
+  "a resend that fails after a long sleep is soon repeated":
+    "m0 meets a redirect, all sleep for three months, m0 meets a 502, half an hour passes",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

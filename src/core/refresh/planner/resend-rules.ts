@@ -14,7 +14,7 @@ import {
   WINDOW_MARGIN_MS_MIN,
 } from "../timings.ts"
 import { allowsTakeover } from "../../oauth/policy.ts"
-import { hasKnownHistory, isResent } from "../send-count.ts"
+import { hasKnownHistory, isResent, rankOfSends } from "../send-count.ts"
 import {
   type ClusterState,
   expiresAtMs,
@@ -123,14 +123,16 @@ export function resendFromMs(
 
 /**
  * The backoff before each further request is a quarter of the time for which the server has failed.
- * So the login is back soon after the server is.
+ * So the login is back soon after the server is. Each request doubles that time at most,
+ * because the holder may have slept since the one before it.
  */
 function nextSendMs(
   { givenUpMs }: LockWithGiveUpTime,
-  { askedMs = 0, sinceMs }: InDoubtRefresh,
+  { askedMs = 0, sends, sinceMs }: InDoubtRefresh,
 ): number {
   const lastMs = givenUpMs ?? sinceMs
-  const pauseMs = Math.min((lastMs - sinceMs) / 4, LONGEST_PAUSE_MS)
+  const shownMs = REQUEST_LIFE_MS * 2 ** (rankOfSends(sends) - 1)
+  const pauseMs = Math.min(Math.min(lastMs - sinceMs, shownMs) / 4, LONGEST_PAUSE_MS)
   return lastMs + Math.max(REQUEST_LIFE_MS, pauseMs, askedMs)
 }
 

@@ -126,7 +126,10 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
 
   test("under confirm the holder goes on as soon as its earlier requests can no longer arrive", () => {
     expect(further({ type: "confirm" }, 2_000)).toBe(2_000 + REQUEST_LIFE_MS)
-    expect(further({ type: "confirm" }, 3_601_000)).toBe(3_601_000 + 900_000)
+  })
+
+  test("an hour's sleep between the first two requests doesn't lengthen the backoff", () => {
+    expect(further({ type: "confirm" }, 3_601_000)).toBe(3_601_000 + REQUEST_LIFE_MS)
   })
 
   test("under grace the holder goes on within the window, and after it like under strict", () => {
