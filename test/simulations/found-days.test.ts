@@ -128,6 +128,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "fast storage, m1 meets a 521, all sleep for three months, m0 boots before its network is up",
   "a resend that fails after a long sleep is soon repeated":
     "m0 meets a redirect, all sleep for three months, m0 meets a 502, half an hour passes",
+  "only the connection is retried, also after a rejection":
+    "two hours pass, m1 meets an unknown error code, m1 waits through 100 s without the server",
+  "a caller waits for the forced attempt that an outage has delayed":
+    "m1 meets unauthorized_client, the storage fails, m1 follows the advice, the storage is back",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

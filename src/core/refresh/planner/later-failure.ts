@@ -10,7 +10,8 @@ import type { ClusterState, ReportEntry } from "../types.ts"
 import { earlierRefusals, isRetriedDaily } from "./refusals.ts"
 
 export class LaterFailure {
-  #last: { readonly cause: CauseCode; readonly failures: number } | null = null
+  /** `failures` has the log's counts for which the cause holds. */
+  #last: { readonly cause: CauseCode; readonly failures: readonly number[] } | null = null
 
   /**
    * Returns the entry to propose for this member's failed attempt.
@@ -23,7 +24,7 @@ export class LaterFailure {
     if (report.type !== "unspent" && report.type !== "retry-later") return entry
     if (earlier === null || report.refusals !== undefined) return entry
     if (serverCodeFromTargetCause(report.cause) !== null) return entry
-    this.#last = { cause: report.cause, failures: state.failures + 1 }
+    this.#last = { cause: report.cause, failures: [state.failures, state.failures + 1] }
     const wait = report.type === "retry-later" ? report : { delayMs: 0, notBeforeMs: nowMs }
     return { ...entry, report: { ...wait, type: "retry-later", ...earlier } }
   }
@@ -35,7 +36,7 @@ export class LaterFailure {
   causeIn({ failureDetails, failures }: ClusterState): CauseCode | null {
     const refusals = failureDetails?.refusals
     if (refusals?.isOlder !== true || isRetriedDaily(refusals)) return null
-    return this.#last?.failures === failures ? this.#last.cause : null
+    return this.#last?.failures.includes(failures) === true ? this.#last.cause : null
   }
 
   currentPairChanged(): void {
