@@ -132,6 +132,12 @@ const DAYS: Readonly<Record<string, string>> = {
     "two hours pass, m1 meets an unknown error code, m1 waits through 100 s without the server",
   "a caller waits for the forced attempt that an outage has delayed":
     "m1 meets unauthorized_client, the storage fails, m1 follows the advice, the storage is back",
+  "a logged-out device looks for a new login soon after an outage of the storage":
+    "all sleep for three months, m0 follows the advice, m0 revokes and meets missing metadata, m0 needs a token, m0 waits through 15 s without the server, m1 follows the advice, m0 waits through 40 s without the storage",
+  "so does a device whose grant has ended":
+    "m0 follows the advice, the provider ends the grant, two hours pass, m1 follows the advice, the storage fails, m0 takes over if that is safe, m1 logs in, m1 takes over if that is safe, m1 logs in, the storage is back",
+  "a wake ends the storage's backoff for a pending logout":
+    "the storage fails, m0 logs out offline and shuts down, m0 is updated with a scope, m1 meets a 404, m1 logs in, m0 has its token rejected, m1 comes home, m1 meets an unknown error code, the storage is back, all sleep for three months, m0 is reinstalled",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -73,7 +73,9 @@ export class ReadSchedule {
    * @param isLoaded true if the device has a copy of the object.
    */
   dueAtMs(device: WitnessRunnerView, isLoaded: boolean): number {
-    const atMs = this.#needsRead(device, isLoaded) ? this.pausedUntilMs(device) : Infinity
+    const atMs = this.#needsRead(device, isLoaded)
+      ? this.#pausedUntilMs(this.#isWanted || device.blocksOthers)
+      : Infinity
     if (!isLoaded) return atMs
     // A holder that waits for a response or a resend writes nothing. So only a read shows that
     // another device has taken over, or has a new login.
@@ -180,11 +182,14 @@ export class ReadSchedule {
     this.#held = { untilMs: this.#clock.nowMs() + ms, untilUptimeMs: this.#clock.uptimeMs() + ms }
   }
 
-  /** The end of the pause that follows the last read. */
-  pausedUntilMs(device: WitnessRunnerView): number {
+  /** The end of the pause that follows the last read, for a caller that waits. */
+  get awaitedFromMs(): number {
+    return this.#pausedUntilMs(true)
+  }
+
+  #pausedUntilMs(isAwaited: boolean): number {
     if (this.#last === null) return this.heldUntilMs
     const { atMs, reason } = this.#last
-    const isAwaited = this.#isWanted || device.blocksOthers
     const pauseMs = storagePauseMs({ reason, attempts: this.#attempts, isAwaited })
     return Math.max(atMs + pauseMs, this.heldUntilMs)
   }
