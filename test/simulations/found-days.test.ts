@@ -138,6 +138,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "m0 follows the advice, the provider ends the grant, two hours pass, m1 follows the advice, the storage fails, m0 takes over if that is safe, m1 logs in, m1 takes over if that is safe, m1 logs in, the storage is back",
   "a wake ends the storage's backoff for a pending logout":
     "the storage fails, m0 logs out offline and shuts down, m0 is updated with a scope, m1 meets a 404, m1 logs in, m0 has its token rejected, m1 comes home, m1 meets an unknown error code, the storage is back, all sleep for three months, m0 is reinstalled",
+  "the reason comes on time if the call has first read the storage":
+    "m0 follows the advice, m0 meets invalid_client, m1 logs in, all sleep for three months, m0 meets a 521",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -104,6 +104,14 @@ export class WaitTimer {
     return nowMs - this.#start.nowMs
   }
 
+  /** Like {@link run}, for a wait that has lasted at least this long, in ms. */
+  runFrom(agoMs: number): number {
+    const waitedMs = this.run()
+    if (waitedMs >= agoMs) return waitedMs
+    this.#start = { nowMs: this.#clock.nowMs() - agoMs, uptimeMs: this.#clock.uptimeMs() - agoMs }
+    return agoMs
+  }
+
   stop(): void {
     this.#start = null
   }

@@ -26,10 +26,15 @@ export class OpenCalls {
     return () => this.#waits.delete(wait)
   }
 
+  /** How long the oldest call has waited, in ms. -Infinity if there is none. */
+  get waitedMs(): number {
+    const [oldest] = this.#waits
+    return oldest?.run() ?? -Infinity
+  }
+
   /** The time until the oldest call has to be shown, in ms. Negative afterwards. */
   get silentForMs(): number {
-    const [oldest] = this.#waits
-    return oldest === undefined ? Infinity : SILENT_MS - oldest.run()
+    return SILENT_MS - this.waitedMs
   }
 
   shownIn(status: ClusterStatus): ClusterStatus {

@@ -106,7 +106,8 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   }
 
   #read(status: ClusterStatus = this.#source.coordinator.status()): ClusterStatus {
-    return this.#forUser === null ? status : this.#calls.shownIn(this.#forUser.of(status))
+    if (this.#forUser === null) return status
+    return this.#calls.shownIn(this.#forUser.of(status, this.#calls.waitedMs))
   }
 
   #stop(): void {

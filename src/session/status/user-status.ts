@@ -36,13 +36,14 @@ export class UserStatus {
     this.#gap = new WaitTimer(clock)
   }
 
-  of(reported: ClusterStatus): ClusterStatus {
+  /** @param callMs how long a call of this session has waited. The member may hear of it later. */
+  of(reported: ClusterStatus, callMs: number = 0): ClusterStatus {
     this.changesAtMs = Infinity
-    this.#last = this.#staged({ ...reported, cause: this.#steadyCause(reported) })
+    this.#last = this.#staged({ ...reported, cause: this.#steadyCause(reported) }, callMs)
     return this.#last
   }
 
-  #staged(status: ClusterStatus): ClusterStatus {
+  #staged(status: ClusterStatus, callMs: number): ClusterStatus {
     const { noQuorumSince = -Infinity, quorum, stage, waitingSince = Infinity } = status
     const isOldRejection =
       (this.#isCatchingUp && this.#retriesRejection(status)) || this.#revivesRejection(status)
@@ -55,7 +56,7 @@ export class UserStatus {
     }
     const wallMs = this.#clock.wallMs()
     // The member knows of callers in other processes, and this session of a missing member.
-    const totalMs = Math.max(this.#wait.run(), wallMs - waitingSince)
+    const totalMs = Math.max(this.#wait.runFrom(callMs), wallMs - waitingSince)
     if (stage === "relogin" && quorum) return status
     // Devices that were there a moment ago aren't lost, however long the wait has been.
     const waitedMs = Math.min(totalMs, Math.max(wallMs - noQuorumSince, EXPLAIN_MS))

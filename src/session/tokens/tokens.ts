@@ -200,8 +200,9 @@ export class TokenSession {
     const { clock } = this.#parts
     const { signal, timeoutMs = TIMEOUT_MS } = options
     const endsMs = clock.nowMs() + timeoutMs
-    await keepAliveDuring(catchUp({ signal, timeoutMs }))
-    return this.#get({ ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }, true)
+    const again = (): Promise<Token> =>
+      this.#get({ ...options, timeoutMs: Math.max(endsMs - clock.nowMs(), 1) }, true)
+    return this.#status.during(keepAliveDuring(catchUp({ signal, timeoutMs })).then(again))
   }
 
   #handOut({ isUnchanged, token }: Renewed, call: TokenCall): Token {
