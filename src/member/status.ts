@@ -398,7 +398,7 @@ export class StatusReport {
    * progress, or if it depends on another member or the user.
    */
   #nextMs(view: LoginView): number | null {
-    const { refreshPolicy, run, runner, self, stateMachine } = this.#options
+    const { refreshPolicy, replicatedLog, run, runner, self, stateMachine } = this.#options
     const { planner } = view
     const { needsRefresh, nextWakeAt } = planner
     const wanted = needsRefresh || stateMachine.state.failures > 0
@@ -408,10 +408,11 @@ export class StatusReport {
     const { lock } = stateMachine.state
     // The planner then wakes only to look for the response of an earlier run's refresh worker.
     if (lock?.holder === self && lock.doubt === null) return electionMs
+    // A late time fails the callers, and the entries that are on their way may end the wait.
+    if (!replicatedLog.parts.backlog.isEmpty) return view.at.now
     if (lock?.doubt == null) return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
     const resendMs = inDoubtResendAtMs(view, this.#isThere, refreshPolicy.lastResort)
-    // A late time fails the callers, and the entries that are on their way may end the lock.
-    if (resendMs === null || !this.#options.replicatedLog.isCaughtUp) return electionMs ?? resendMs
+    if (resendMs === null || !replicatedLog.isCaughtUp) return electionMs ?? resendMs
     return Math.max(resendMs, planner.resendAfterMs)
   }
 }

@@ -140,6 +140,12 @@ const DAYS: Readonly<Record<string, string>> = {
     "the storage fails, m0 logs out offline and shuts down, m0 is updated with a scope, m1 meets a 404, m1 logs in, m0 has its token rejected, m1 comes home, m1 meets an unknown error code, the storage is back, all sleep for three months, m0 is reinstalled",
   "the reason comes on time if the call has first read the storage":
     "m0 follows the advice, m0 meets invalid_client, m1 logs in, all sleep for three months, m0 meets a 521",
+  "a rejection that the next entry ends fails no call":
+    "three computers, two hours pass, m1 follows the advice, m1 meets an unknown error code, m2 logs in",
+  "neither does it when the storage returns":
+    "three computers, m2 meets unauthorized_client, m0 logs in after a denial by the storage, m2 waits through 40 s without the storage",
+  "a rejection fails the call once a leader confirms it":
+    "three computers, m2 logs out offline and shuts down, m2 meets a 503 with Retry-After, m0 logs in, two hours pass, m0 meets unauthorized_client, m1 comes home, the storage fails, m2 comes home, m2 follows the advice",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -133,8 +133,10 @@ export class TokenWait {
     if (this.#insists && !isFleetRecordUnreadable(status.cause)) return
     const failsFast = !this.#isTakingLock(status) && shouldFailFast(status, this.#untilMs)
     if (failsFast && !this.#canRecoverFrom(status.cause)) return this.fail(failFastError(status))
-    // This program's own settings may mend the problem long before the next attempt.
-    const waitMs = failsFast ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
+    // This program's own settings may mend the problem long before the next attempt, and a leader
+    // may confirm it without an event.
+    const isOpen = failsFast || status.leader === null
+    const waitMs = isOpen ? 0 : (status.nextAttemptAt ?? 0) - this.#options.clock.wallMs()
     this.#lookAfter(waitMs + OLD_PROBLEM_MS)
   }
 
