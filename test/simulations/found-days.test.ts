@@ -146,6 +146,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, m2 meets unauthorized_client, m0 logs in after a denial by the storage, m2 waits through 40 s without the storage",
   "a rejection fails the call once a leader confirms it":
     "three computers, m2 logs out offline and shuts down, m2 meets a 503 with Retry-After, m0 logs in, two hours pass, m0 meets unauthorized_client, m1 comes home, the storage fails, m2 comes home, m2 follows the advice",
+  "a leave without a quorum fails within its deadline":
+    "three computers, m2 comes home, m0 comes home, m2 keeps a token file, the storage fails, m0 leaves",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {
