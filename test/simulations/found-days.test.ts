@@ -5,6 +5,7 @@ import { expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
+import { StorageError } from "../../src/core/ports/witness-storage.ts"
 
 const DAYS: Readonly<Record<string, string>> = {
   "a holder that waits for its response finds the other device's new login":
@@ -190,3 +191,24 @@ test("an idle device doesn't poll the storage for an absent lock holder", async 
   expect(home.devices[1]!.status().cause).toBe("stuck")
   expect(reads() - before).toBeLessThanOrEqual(4)
 })
+
+test.each(["denied", "unavailable"] as const)(
+  "a logged-out application that keeps asking doesn't end the backoff of a storage that is %s",
+  { tags: "long" },
+  async (problem) => {
+    const { home } = (await DayInProgress.after(["m0 logs out", "m1 shuts down"])).day
+    let calls = 0
+    home.world.storage!.refusal = () => {
+      calls += 1
+      return new StorageError(problem)
+    }
+
+    for (const endMs = home.nowMs + HOUR_MS; home.nowMs < endMs; await home.runFor(5_000))
+      await expect(home.getToken(home.devices[0]!)).rejects.toMatchObject({
+        code: "LOGIN_REQUIRED",
+      })
+
+    expect(calls).toBeGreaterThan(0)
+    expect(calls).toBeLessThan(30)
+  },
+)

@@ -37,6 +37,7 @@ export class ReadSchedule {
   #confirmedAtMs = -Infinity
   #loadedAtMs = -Infinity
   #wantedUntilMs = -Infinity
+  #lookedAtMs = -Infinity
   /** The reads since the last write, wake or new caller. */
   #attempts = 0
   #startedAtMs = -Infinity
@@ -73,9 +74,7 @@ export class ReadSchedule {
    * @param isLoaded true if the device has a copy of the object.
    */
   dueAtMs(device: WitnessRunnerView, isLoaded: boolean): number {
-    const atMs = this.#needsRead(device, isLoaded)
-      ? this.#pausedUntilMs(this.#isWanted || device.blocksOthers)
-      : Infinity
+    const atMs = this.#needsRead(device, isLoaded) ? this.pausedUntilMs(device) : Infinity
     if (!isLoaded) return atMs
     // A holder that waits for a response or a resend writes nothing. So only a read shows that
     // another device has taken over, or has a new login.
@@ -109,6 +108,13 @@ export class ReadSchedule {
   wanted(): void {
     if (!this.#isWanted) this.resetBackoff()
     this.#wantedUntilMs = this.#clock.nowMs() + WANTED_MS
+  }
+
+  /** A caller is about to fail. It skips the pause after an outage, unless it keeps asking. */
+  looked(): void {
+    const nowMs = this.#clock.nowMs()
+    if (this.#last?.reason === "failed" && nowMs >= this.#lookedAtMs + WANTED_MS) this.#last = null
+    this.#lookedAtMs = nowMs
   }
 
   /** The user may just have repaired the access. Only the storage's `Retry-After` still counts. */
@@ -182,14 +188,11 @@ export class ReadSchedule {
     this.#held = { untilMs: this.#clock.nowMs() + ms, untilUptimeMs: this.#clock.uptimeMs() + ms }
   }
 
-  /** The end of the pause that follows the last read, for a caller that waits. */
-  get awaitedFromMs(): number {
-    return this.#pausedUntilMs(true)
-  }
-
-  #pausedUntilMs(isAwaited: boolean): number {
+  /** The end of the pause that follows the last read. */
+  pausedUntilMs(device: WitnessRunnerView): number {
     if (this.#last === null) return this.heldUntilMs
     const { atMs, reason } = this.#last
+    const isAwaited = this.#isWanted || device.blocksOthers
     const pauseMs = storagePauseMs({ reason, attempts: this.#attempts, isAwaited })
     return Math.max(atMs + pauseMs, this.heldUntilMs)
   }
