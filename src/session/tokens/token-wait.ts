@@ -36,6 +36,8 @@ import type { AttemptEvent, GetTokenOptions } from "../types.ts"
  * that the problem is over.
  */
 const OLD_PROBLEM_MS = 250
+/** The pause between two checks of the status grows up to this, in ms. */
+const PAUSE_MS_MAX = 2_000
 /**
  * For how many searches a `failFast` call waits for an election among devices. If the voters have
  * changed without this member, it may reach a majority of the old ones and never get a leader.
@@ -207,6 +209,6 @@ export class TokenWait {
     this.#cancelLook()
     const atMs = clock.nowMs() + Math.max(ms, this.#pauseMs)
     this.#cancelLook = clock.timer(atMs, () => this.#check(status()))
-    this.#pauseMs *= 2
+    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX)
   }
 }
