@@ -150,8 +150,9 @@ function isRefreshingAtStorage(member: Member, options: ClusterCoordinatorOption
   // With a lock or a result the wait outlasts a failed call, because a shutdown's signal also
   // ends git.
   if (storageWitness?.state !== "ok" && storageWitness?.state !== "pending") return false
+  const isDue = nextAttemptAt === null || !member.replicatedLog.parts.backlog.isEmpty
   // The storage may already have the lock entry.
-  return loginRunner.planner.needsRefresh && nextAttemptAt === null && stage !== "relogin"
+  return loginRunner.planner.needsRefresh && isDue && stage !== "relogin"
 }
 
 function commandsOf(
