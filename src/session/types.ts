@@ -369,7 +369,8 @@ export interface Session {
    * because the refresh worker receives and journals it. If this is the main process of a
    * container, the worker would be killed with it, so `close` waits for the response itself, for up
    * to 120 s. In Electron, and in a package without a refresh worker or a committer, it waits up to
-   * 10 s for the refresh to finish.
+   * 10 s for the refresh to finish. With a storage witness, it waits up to 8 s in any package, so
+   * that the other devices find the result there.
    */
   close(): Promise<void>
 }
