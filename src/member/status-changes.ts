@@ -3,6 +3,7 @@
  * stages themselves are derived by core/status/status.ts.
  */
 
+import { permanentFailureOf } from "../core/status/fail-fast.ts"
 import {
   type CallerWait,
   deriveStage,
@@ -39,8 +40,8 @@ export interface StageSince extends DerivedStage {
  */
 const BAD_NEWS_AFTER_MS = 250
 
-function isBadNews({ stage }: DerivedStage): boolean {
-  return stage === "connecting" || stage === "relogin"
+function isBadNews({ cause, stage }: DerivedStage): boolean {
+  return stage === "connecting" || stage === "relogin" || permanentFailureOf(cause) === "refused"
 }
 
 export interface StatusChangesOptions {

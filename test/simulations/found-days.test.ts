@@ -149,6 +149,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, m2 logs out offline and shuts down, m2 meets a 503 with Retry-After, m0 logs in, two hours pass, m0 meets unauthorized_client, m1 comes home, the storage fails, m2 comes home, m2 follows the advice",
   "a leave without a quorum fails within its deadline":
     "three computers, m2 comes home, m0 comes home, m2 keeps a token file, the storage fails, m0 leaves",
+  "a device that reads a logout doesn't say that it is starting":
+    "seed 700523, three computers, m0 logs out and revokes, m1 waits through 40 s without the storage",
+  "an idle device doesn't show a rejection that its next entry ends":
+    "three computers, m2 is killed during a refresh, m0 meets invalid_scope, m1 follows the advice, m2 comes home",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

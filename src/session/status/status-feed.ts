@@ -79,7 +79,8 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   notify(event: CoordinatorEvent): void {
     if (event.type !== "status") return this.#lookIn(LOOK_AFTER_MS)
     // A member without a login reports this while it applies entries. No event marks the end.
-    const isPassing = this.#announced?.stage === "relogin" && event.status.cause === "starting"
+    const { cause, quorum } = event.status
+    const isPassing = cause === "starting" && (quorum || this.#announced?.stage === "relogin")
     if (isPassing && this.#hasAnnounced) return this.#lookIn(LOOK_AFTER_MS)
     this.#reported = event.status
     const status = this.#read(event.status)
