@@ -153,6 +153,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 700523, three computers, m0 logs out and revokes, m1 waits through 40 s without the storage",
   "an idle device doesn't show a rejection that its next entry ends":
     "three computers, m2 is killed during a refresh, m0 meets invalid_scope, m1 follows the advice, m2 comes home",
+  "the time of an attempt that has just begun isn't held against the next one":
+    "seed 955447334, three computers, no storage, fast storage, one grant, revokes previous, revokes families, m0 revokes and meets a 404, two months pass, m1 forces a refresh, m1 meets unauthorized_client, m1 logs in, m2 comes home, m0 ensures a login, m0 is rolled back, m1 needs a token, two months pass, m1 logs in, m2 meets a 404",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -8,10 +8,7 @@ import type { Session } from "../../../src/session/types.ts"
 import type { Device } from "../availability/device.ts"
 import type { Household } from "../availability/household.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"
-import type { Banner } from "./status-judge.ts"
-
-/** The event for a change has come by then. */
-const EVENT_MS = 1_000
+import { type Banner, EVENT_MS } from "./status-judge.ts"
 
 export class Screen {
   status: ClusterStatus

@@ -17,6 +17,8 @@ import type { Facts } from "./obstacles.ts"
 /** A wait is silent for at least this long, and asks for nothing for at least that long. */
 const SILENT_MS = 4_000
 const PATIENT_MS = 10_000
+/** The event for a change has come by then. */
+export const EVENT_MS = 1_000
 /** Other devices may be called lost only after this time. */
 const LONG_WAIT_MS = 29_000
 /** The causes against which the user can do nothing. */
@@ -160,6 +162,8 @@ export class StatusJudge {
     // A device can't know when another one will resend.
     if (this.#calls.obstacles.isResentElsewhere(device)) return null
     if (made === undefined) {
+      // The banner may still predict the attempt that has just begun.
+      if (nowMs < attemptAtMs + EVENT_MS) return null
       // At first, the status may still be that from before the call. In an election, its time is
       // that of the next round.
       if (nextAttemptAtMs !== null && cause !== "no_quorum" && nowMs >= startMs + PATIENT_MS)
