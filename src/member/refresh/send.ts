@@ -14,12 +14,13 @@ import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { disputing, SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
-import type {
-  AttemptKey,
-  LogEntry,
-  TokenPair,
-  RefreshLock,
-  MemberId,
+import {
+  type AttemptKey,
+  isSameVersion,
+  type LogEntry,
+  type TokenPair,
+  type RefreshLock,
+  type MemberId,
 } from "../../core/refresh/types.ts"
 import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
@@ -173,10 +174,10 @@ export class RefreshSender {
   }
 
   /** See `RefreshWorker.sentAgoMs`. */
-  sentAgoMs({ number, generation }: RefreshLock): number | null {
+  sentAgoMs(lock: RefreshLock): number | null {
     const { pair } = this.#options.stateMachine.state
-    if (pair === null || pair.generation !== generation) return null
-    return this.#options.worker.sentAgoMs?.(attemptKey(pair, number, 1)) ?? null
+    if (pair === null || !isSameVersion(pair, lock)) return null
+    return this.#options.worker.sentAgoMs?.(attemptKey(pair, lock.number, 1)) ?? null
   }
 
   /** Resolves when the request that is being prepared is ready or has failed. */
@@ -225,7 +226,7 @@ export class RefreshSender {
     const { pair } = stateMachine.state
     const endpoint = this.#options.endpoint()
     this.#retryAfterMs = null
-    if (pair === null || pair.generation !== lock.generation || endpoint === null)
+    if (pair === null || !isSameVersion(pair, lock) || endpoint === null)
       return this.checkJournal(lock, TOO_LATE)
     const target = targets.ofLock(lock.number) ?? null
     return sendIfAllowed(this.#options.gate, {
@@ -367,7 +368,7 @@ export class RefreshSender {
   ): Promise<AttemptResult> {
     const { worker, stateMachine } = this.#options
     const currentPair = stateMachine.state.pair
-    if (currentPair === null || currentPair.generation !== lock.generation) {
+    if (currentPair === null || !isSameVersion(currentPair, lock)) {
       return { type: "unsent", cause: TOO_LATE }
     }
     // Begins with the newest attempt. If that one wasn't sent, it says nothing about the one before
