@@ -157,6 +157,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 955447334, three computers, no storage, fast storage, one grant, revokes previous, revokes families, m0 revokes and meets a 404, two months pass, m1 forces a refresh, m1 meets unauthorized_client, m1 logs in, m2 comes home, m0 ensures a login, m0 is rolled back, m1 needs a token, two months pass, m1 logs in, m2 meets a 404",
   "a login that overtakes a refresh doesn't mark its own token as sent":
     "seed 547699514, three computers, no storage, one grant, revokes previous, revokes families, m0 comes home, half an hour passes, m2 meets a 521, m2 comes home, m2 waits for the recovery, m0 follows the advice, m1 follows the advice, m2 logs in, m2 is killed before it commits a token, all sleep for three months, m2 logs in, m2 travels if it works alone",
+  "a wait stays on screen while the committer hands the profile over":
+    "seed 594055403, fast storage, revokes previous, the provider ends the grant, m1 logs in, m0 loses power with a new token, the storage fails, m1 loses power before the response, m0 quits during a refresh, m0 is rolled back",
+  "so does a logout":
+    "m0 follows the advice, m1 loses power with a new token, all sleep for three months, the storage fails, m1 logs out and revokes, m1 is rolled back",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -39,7 +39,10 @@ export class UserStatus {
   /** @param callMs how long a call of this session has waited. The member may hear of it later. */
   of(reported: ClusterStatus, callMs: number = 0): ClusterStatus {
     this.changesAtMs = Infinity
-    this.#last = this.#staged({ ...reported, cause: this.#steadyCause(reported) }, callMs)
+    // Without a primary process, nothing can end the wait that the user already sees.
+    const goesOn = reported.cause === "host_lost" && this.#last?.stage === "connecting"
+    const status: ClusterStatus = goesOn ? { ...reported, stage: "connecting" } : reported
+    this.#last = this.#staged({ ...status, cause: this.#steadyCause(status) }, callMs)
     return this.#last
   }
 
@@ -113,7 +116,8 @@ export class UserStatus {
     const { cause: shown, epoch, stage: before, waitLength } = this.#last
     // A member whose disk is full is opened again and again.
     const isFull = shown === "store_full"
-    const leftMs = (isFull ? EXPLAIN_MS : SILENT_MS) - this.#gap.run()
+    // A committer may wait eight seconds for the storage before it hands the profile over.
+    const leftMs = (isFull || cause === "host_lost" ? EXPLAIN_MS : SILENT_MS) - this.#gap.run()
     const isShown = (before === "connecting" || before === "relogin") && waitLength !== "brief"
     // A quorum ends every other cause, but only a login ends a logout.
     const mayHold = shown === "logged_out" || (epoch === status.epoch && !status.quorum)
