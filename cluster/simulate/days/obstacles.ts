@@ -282,6 +282,11 @@ export class Obstacles {
     return this.#running.get(device) === this.#facts.nowMs()
   }
 
+  wasSentElsewhere(device: string, sinceMs: number): boolean {
+    const request = this.#request
+    return request !== null && request.device !== device && request.atMs > sinceMs
+  }
+
   isResentElsewhere(device: string): boolean {
     const request = this.#request
     return request !== null && request.device !== device && this.#isInDoubt(request)

@@ -172,6 +172,8 @@ export class StatusJudge {
     }
     const hasCome = attemptAtMs > made.atMs
     if (hasCome) this.#predictions.delete(call)
+    // Each device has its own backoff, so another one may come first.
+    if (hasCome && this.#calls.obstacles.wasSentElsewhere(device, made.atMs)) return null
     const errorMs = Math.round(hasCome ? attemptAtMs - made.forMs : Math.max(nowMs - made.forMs, 0))
     if (Math.abs(errorMs) <= PROMPT_MS) return null
     return `rule 8: the next attempt of ${device} is ${errorMs} ms from its predicted time`
