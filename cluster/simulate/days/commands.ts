@@ -174,8 +174,14 @@ export async function takeOverIfSafe(
   day.count("safe takeovers")
   day.calls.takeoverConfirmed()
   // If the server has rejected the token since, there is a risk that the preview didn't show.
-  const hasNewRisk = day.provider.attemptAtMs >= previewMs && day.excuses(device).includes(ENDED)
-  const expected: Deadlines = hasNewRisk ? { HOLDS_TURN: PROMPT_MS } : {}
+  const expected: Deadlines = {
+    // The judge reads this when the command has ended, because the rejection may come during it.
+    get HOLDS_TURN(): number {
+      const hasNewRisk =
+        day.provider.attemptAtMs >= previewMs && day.excuses(device).includes(ENDED)
+      return hasNewRisk ? PROMPT_MS : -Infinity
+    },
+  }
   await give(day, device, "takeOver", () => session.takeOver(), expected)
   await day.home.runFor(TAKEOVER_MS)
 }
