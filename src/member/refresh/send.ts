@@ -14,13 +14,12 @@ import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { disputing, SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
-import {
-  type AttemptKey,
-  isSameVersion,
-  type LogEntry,
-  type TokenPair,
-  type RefreshLock,
-  type MemberId,
+import type {
+  AttemptKey,
+  LogEntry,
+  TokenPair,
+  RefreshLock,
+  MemberId,
 } from "../../core/refresh/types.ts"
 import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
@@ -175,8 +174,8 @@ export class RefreshSender {
 
   /** See `RefreshWorker.sentAgoMs`. */
   sentAgoMs(lock: RefreshLock): number | null {
-    const { pair } = this.#options.stateMachine.state
-    if (pair === null || !isSameVersion(pair, lock)) return null
+    const pair = this.#pairOf(lock)
+    if (pair === null) return null
     return this.#options.worker.sentAgoMs?.(attemptKey(pair, lock.number, 1)) ?? null
   }
 
@@ -186,6 +185,14 @@ export class RefreshSender {
     // the end of this step.
     await Promise.resolve()
     await this.#prepared?.request.catch(() => {})
+  }
+
+  /** Returns the pair that the lock is for. Null if a refresh or a login has replaced it. */
+  #pairOf({ epoch, generation, number }: RefreshLock): TokenPair | null {
+    const { lock, pair } = this.#options.stateMachine.state
+    if (pair?.generation !== generation) return null
+    // After a recovery, the open lock may be from an earlier login with the same refresh token.
+    return pair.epoch === epoch || lock?.number === number ? pair : null
   }
 
   #preparedFor(pair: TokenPair, target: TokenTarget | null): Promise<RefreshRequest> | null {
@@ -222,12 +229,11 @@ export class RefreshSender {
    * applied. Sends it again if the refresh is in doubt.
    */
   async send(lock: RefreshLock, permission: SendConditions): Promise<AttemptResult> {
-    const { stateMachine, targets } = this.#options
-    const { pair } = stateMachine.state
+    const { targets } = this.#options
+    const pair = this.#pairOf(lock)
     const endpoint = this.#options.endpoint()
     this.#retryAfterMs = null
-    if (pair === null || !isSameVersion(pair, lock) || endpoint === null)
-      return this.checkJournal(lock, TOO_LATE)
+    if (pair === null || endpoint === null) return this.checkJournal(lock, TOO_LATE)
     const target = targets.ofLock(lock.number) ?? null
     return sendIfAllowed(this.#options.gate, {
       ...permission,
@@ -366,11 +372,9 @@ export class RefreshSender {
     lock: RefreshLock,
     cause: CauseCode = UNUSED_LOCK_CAUSE,
   ): Promise<AttemptResult> {
-    const { worker, stateMachine } = this.#options
-    const currentPair = stateMachine.state.pair
-    if (currentPair === null || !isSameVersion(currentPair, lock)) {
-      return { type: "unsent", cause: TOO_LATE }
-    }
+    const { worker } = this.#options
+    const currentPair = this.#pairOf(lock)
+    if (currentPair === null) return { type: "unsent", cause: TOO_LATE }
     // Begins with the newest attempt. If that one wasn't sent, it says nothing about the one before
     // it.
     for (
