@@ -48,3 +48,17 @@ test("an old rejection in the log is shown only once this device's attempt has f
     "connecting invalid_client",
   ])
 })
+
+test("a wait doesn't begin again under the next primary process", () => {
+  const alone = { cause: "no_quorum" }
+
+  const last = shown(
+    [0, alone],
+    [20, alone],
+    [21, { stage: "ready", cause: "host_lost" }],
+    [22, { stage: "ready", cause: "starting" }],
+    [22, alone],
+  ).at(-1)
+
+  expect(last).toBe("connecting no_quorum")
+})

@@ -27,8 +27,8 @@ export class UserStatus {
   /** True from a gap until the member has more than an old rejection to report. */
   #isCatchingUp = false
 
-  /** When the primary process was lost, on the monotonic clock, until the next one knows more. */
-  #primaryLostMs: number | null = null
+  /** Until when a wait outlasts the loss of the primary process, on the monotonic clock. */
+  #handoverEndsMs: number | null = null
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -42,16 +42,16 @@ export class UserStatus {
     // Without a primary process, nothing can end the wait that the user already sees.
     const goesOn = reported.cause === "host_lost" && this.#last?.stage === "connecting"
     const status: ClusterStatus = goesOn ? { ...reported, stage: "connecting" } : reported
-    this.#last = this.#staged({ ...status, cause: this.#steadyCause(status) }, callMs)
+    const isHandover = this.#isHandover(reported, goesOn ? EXPLAIN_MS : SILENT_MS)
+    this.#last = this.#staged({ ...status, cause: this.#steadyCause(status) }, callMs, isHandover)
     return this.#last
   }
 
-  #staged(status: ClusterStatus, callMs: number): ClusterStatus {
+  #staged(status: ClusterStatus, callMs: number, isHandover: boolean): ClusterStatus {
     const { noQuorumSince = -Infinity, quorum, stage, waitingSince = Infinity } = status
     const isOldRejection =
       (this.#isCatchingUp && this.#retriesRejection(status)) || this.#revivesRejection(status)
     this.#isCatchingUp = isOldRejection || GAPS.has(status.cause)
-    const isHandover = this.#isHandover(status)
     if (!isInTrouble(status)) {
       if ((stage === "ready" && !isHandover) || this.#last?.stage === "relogin") this.#wait.stop()
       if (stage === "refreshing") this.#wait.run()
@@ -71,12 +71,12 @@ export class UserStatus {
   }
 
   /** A rejected token looks usable until the next primary process has heard of the caller. */
-  #isHandover({ cause, stage }: ClusterStatus): boolean {
+  #isHandover({ cause, stage }: ClusterStatus, withinMs: number): boolean {
     const nowMs = this.#clock.nowMs()
-    if (nowMs >= (this.#primaryLostMs ?? Infinity) + SILENT_MS) this.#wait.stop()
-    if (stage !== "ready" || !GAPS.has(cause) || !this.#wait.isRunning) this.#primaryLostMs = null
-    else if (cause === "host_lost") this.#primaryLostMs ??= nowMs
-    return this.#primaryLostMs !== null
+    if (nowMs >= (this.#handoverEndsMs ?? Infinity)) this.#wait.stop()
+    if (stage !== "ready" || !GAPS.has(cause) || !this.#wait.isRunning) this.#handoverEndsMs = null
+    else if (cause === "host_lost") this.#handoverEndsMs ??= nowMs + withinMs
+    return this.#handoverEndsMs !== null
   }
 
   /** A rejection in the log isn't certain any more if the next attempt is due. */
