@@ -231,8 +231,9 @@ async function endDuringRefresh(one: Case) {
   if (lockPush !== null) await lockPush.then(end)
   if (one.moment === "the request is at the server") await isAtServer().then(end)
   if (one.moment === "the result is being pushed") {
-    const resultPush = isAtServer().then(() => holdNextPush(repository))
-    await isAtServer().then(() => letAnswer(as))
+    await isAtServer()
+    const resultPush = holdNextPush(repository)
+    letAnswer(as)
     await resultPush.then(end)
   }
   letAnswer(as)
