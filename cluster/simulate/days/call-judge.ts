@@ -67,7 +67,7 @@ export interface Served {
 interface Failure {
   readonly code: string
   readonly tookMs: number
-  /** How long a backoff, or the wait for an earlier request, has delayed the call's first attempt. */
+  /** How long a backoff or an earlier request has delayed the call's first attempt. */
   readonly pausedMs: number
 }
 
