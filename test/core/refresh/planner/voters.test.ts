@@ -158,6 +158,8 @@ describe("the choice of voters", () => {
     ["of three voters the one that stays gets the only vote", "abc", "a< b c-", "abc ab b"],
     ["a voter that closes keeps its vote if the other device is away", "a", "a< b-", "a"],
     ["a removed voter stays while one of the two others is behind", "abc", "a b~ c!-", "abc"],
+    ["a voter that is behind doesn't lose its vote before a removed one", "abc", "a b~ c!", "abc"],
+    ["neither does it if the removed one leads", "abc", "a! b c~", "abc"],
     [
       "a voter that leaves gives its vote to the one that isn't behind",
       "abc",
