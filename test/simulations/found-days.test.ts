@@ -165,6 +165,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 562338374, fast storage, one grant, revokes families, m1 is killed at each moment of a refresh, m0 waits through 40 s without the storage, two hours pass, half an hour passes, m1 is rolled back, m0 hands over to its successor, m1 meets text before the response, m0 goes away, m1 meets a 502, m1 loses power with a new token, two hours pass, m1 boots before its network is up, m1 meets a 407, m0 meets a 521",
   "a safe takeover stops at a rejection that comes during its command":
     "seed 924284327, three computers, fast storage, revokes previous, revokes families, five minutes pass, m2 follows the advice, m1 follows the advice, m0 follows the advice, m2 hands over to its successor, all sleep for three months, the provider ends the grant, the storage is back, all sleep for three months, m0 comes home, the storage is back, m2 takes over if that is safe",
+  "a slow attempt doesn't show the failure before it":
+    "m1 is killed before it commits a 409, m0 ensures a login, m1 meets a slow response",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

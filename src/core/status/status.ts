@@ -11,7 +11,12 @@
 import { meaningOfCause } from "../oauth/answers/http-status.ts"
 import { kindOfCode } from "../oauth/servers/refusals.ts"
 import type { CauseCode } from "../oauth/types.ts"
-import { type CheckedCause, followsServerError, type OwnCause } from "../refresh/causes.ts"
+import {
+  type CheckedCause,
+  followsServerError,
+  type OwnCause,
+  unreachableHostOf,
+} from "../refresh/causes.ts"
 import { causeForDisplay } from "../refresh/failure.ts"
 import { hasKnownHistory } from "../refresh/send-count.ts"
 import { possibleTokenSenders } from "../refresh/state/members.ts"
@@ -136,6 +141,8 @@ const LASTING_FAILURES = 3
  * member may replace the refresh lock of a silent holder if the replay policy allows it.
  */
 export const OVERDUE_LOCK_MS = 15_000
+/** After this time (ms), the failure before an attempt no longer explains the wait for it. */
+const SLOW_RETRY_MS = 10_000
 /**
  * If the token has expired and it is still unclear after this time (ms) who has the next one, ask
  * the user for help.
@@ -417,9 +424,13 @@ function stageWhileWaiting<Code extends CauseCode>(
  * refresh.
  */
 function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): DerivedStage {
-  const overdueMs = sinceMs + OVERDUE_LOCK_MS
+  const { lastFailure } = view.state
+  const isThere = view.reachable(holder)
+  // A connection may take long to fail again, so that cause stays.
+  const lasting = unreachableHostOf(lastFailure) === null ? null : lastFailure
+  const overdueMs = sinceMs + (isThere && lasting !== lastFailure ? SLOW_RETRY_MS : OVERDUE_LOCK_MS)
   if (view.wallMs < overdueMs) return stageDuringRetries(view, overdueMs)
-  if (view.reachable(holder)) return stageNow("connecting", view.state.lastFailure ?? "slow_answer")
+  if (isThere) return stageNow("connecting", lasting ?? "slow_answer")
   return stageWhileWaiting(view, "holder_away", sinceMs)
 }
 

@@ -238,6 +238,14 @@ describe("the stage after the token has ended", () => {
     expect(stage(open, { wallMs: ENDS + 900_000 })).toBe("connecting slow_answer")
   })
 
+  test("a slow attempt replaces the cause of the last one, unless that failed to connect", () => {
+    const retried = (lastFailure: string) => ({ ...state(LOGIN, lock()), failures: 1, lastFailure })
+
+    expect(stage(retried("http_409"), { wallMs: ENDS + 9_999 })).toBe("retrying http_409")
+    expect(stage(retried("http_409"), { wallMs: ENDS + 10_000 })).toBe("connecting slow_answer")
+    expect(stage(retried("ETIMEDOUT"), { wallMs: ENDS + 15_000 })).toBe("connecting ETIMEDOUT")
+  })
+
   test("an absent holder of the refresh lock is named after fifteen seconds", () => {
     const open = state(LOGIN, lock("b"))
 
