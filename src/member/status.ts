@@ -156,7 +156,6 @@ export function loginStage(
   StageInput,
   | "heldUntilMs"
   | "lacksAccessToken"
-  | "laterFailure"
   | "mayResend"
   | "needsRefresh"
   | "takeoverFromMs"
@@ -170,7 +169,6 @@ export function loginStage(
   const lock = planner.isSending ? null : planner.stateWithOwnDates(at).lock
   return {
     trouble: planner.trouble,
-    laterFailure: planner.laterFailure,
     wallMs: at.wall,
     needsRefresh: planner.needsRefresh,
     lacksAccessToken: lacksAccessToken(stateMachine.tokens.current),

@@ -167,6 +167,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 924284327, three computers, fast storage, revokes previous, revokes families, five minutes pass, m2 follows the advice, m1 follows the advice, m0 follows the advice, m2 hands over to its successor, all sleep for three months, the provider ends the grant, the storage is back, all sleep for three months, m0 comes home, the storage is back, m2 takes over if that is safe",
   "a slow attempt doesn't show the failure before it":
     "m1 is killed before it commits a 409, m0 ensures a login, m1 meets a slow response",
+  "every device shows the failure that follows a rejection":
+    "m0 wakes after two hours, m0 meets a 403, m0 meets missing metadata, m1 follows the advice",
+  "a call waits for another device's failure that follows a rejection":
+    "all sleep for three months, m0 meets an unknown error code, m1 ensures a login, m1 meets a 521",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

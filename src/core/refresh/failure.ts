@@ -17,10 +17,12 @@ export interface Refusals {
   readonly networks: readonly string[]
   /** True if the newest attempt failed for another reason, such as a lost connection. */
   readonly isOlder: boolean
+  /** True if the cause names that other reason. Releases before 0.10.0 keep the old cause. */
+  readonly hasLaterCause?: boolean | undefined
 }
 
 export interface FailureDetails {
-  /** If this is set, the cause is that of the newest rejection. */
+  /** If this is set, the cause is that of the newest rejection, unless `hasLaterCause` is set. */
   readonly refusals?: Refusals | undefined
   /**
    * The delay that the server has asked for in `Retry-After`, if no `delayMs` can express it. The
@@ -45,5 +47,6 @@ export function causeForDisplay(
   cause: CauseCode | null,
   { refusals }: FailureDetails = {},
 ): CauseCode | null {
-  return refusals === undefined ? cause : `refused_${refusals.reason}_${cause}`
+  if (refusals === undefined || refusals.hasLaterCause === true) return cause
+  return `refused_${refusals.reason}_${cause}`
 }

@@ -90,8 +90,6 @@ export interface StageView {
   readonly lacksAccessToken?: boolean | undefined
   /** Why this member's last refresh without a quorum failed. Null if none has failed. */
   readonly trouble: StageCause
-  /** Why this member's attempt has failed, if the log still names an earlier rejection. */
-  readonly laterFailure?: StageCause | undefined
   /** Since when this member has seen the current refresh lock, in ms since 1970. */
   readonly lockSinceMs: number
   /** No attempt is made before this time, in ms since 1970. Null if nothing delays the next one. */
@@ -217,8 +215,7 @@ function stageAfterSilence(view: StageView, sinceMs: number): DerivedStage {
 }
 
 function stageOf(given: StageView): DerivedStage {
-  const lastFailure =
-    given.laterFailure ?? causeForDisplay(given.state.lastFailure, given.state.failureDetails)
+  const lastFailure = causeForDisplay(given.state.lastFailure, given.state.failureDetails)
   const view = { ...given, state: { ...given.state, lastFailure } }
   const { state, wallMs } = view
   const { pair, lock } = state

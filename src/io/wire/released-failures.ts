@@ -5,6 +5,9 @@
  *
  *     [later_MINUTES_][refused_ATTEMPTS_REASON_NETWORKS_]CAUSE
  *
+ * If an attempt has failed for another reason since the rejection, `paused` replaces `refused`, and
+ * `then_CAUSE` may name that reason. A cause can't mix cases, so `ENOTFOUND` is `upper_enotfound`.
+ *
  * Whatever is unpacked here packs to the same bytes again, so signatures and digests hold.
  */
 
@@ -20,6 +23,7 @@ export const LOGGED_PAUSE_MS_MAX = 3_600_000
 const MINUTE_MS = 60_000
 const ASKED = /^later_([a-z0-9]{1,7})_(.+)$/
 const REFUSED = /^(refused|paused)_(\d)_(place|early|unclear)_([a-z0-9]{1,15})_(.+)$/
+const LATER_CAUSE = /^(then|upper)_(.+)$/
 /**
  * How many networks are remembered. A device that goes back and forth between more networks than
  * this can cause an attempt each hour.
@@ -82,7 +86,8 @@ export function networkName(hash: string): string {
 }
 
 export function encodeCause({ askedMs, cause, refusals }: Failure): CauseCode {
-  const counted = refusals === undefined ? cause : prefixed(refusalsPrefix(refusals), cause)
+  const named = refusals?.hasLaterCause === true ? encodeLaterCause(cause) : cause
+  const counted = refusals === undefined ? named : prefixed(refusalsPrefix(refusals), named)
   if (askedMs === undefined) return counted
   return prefixed(`later_${Math.ceil(askedMs / MINUTE_MS).toString(36)}`, counted)
 }
@@ -109,7 +114,17 @@ function decodeRefusals(packed: CauseCode): Failure {
     networks: names === NO_NETWORK ? [] : [...(names.match(/.{1,5}/g) ?? [])],
     isOlder: word === "paused",
   }
-  return { cause, refusals }
+  const [, form, later = ""] = LATER_CAUSE.exec(cause) ?? []
+  if (form === undefined || !refusals.isOlder) return { cause, refusals }
+  return {
+    cause: form === "upper" ? later.toUpperCase() : later,
+    refusals: { ...refusals, hasLaterCause: true },
+  }
+}
+
+function encodeLaterCause(cause: CauseCode): string {
+  const lower = cause.toLowerCase()
+  return `${lower === cause ? "then" : "upper"}_${lower}`
 }
 
 function prefixed(prefix: string, cause: CauseCode): CauseCode {

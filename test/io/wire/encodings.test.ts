@@ -59,6 +59,7 @@ const REFUSALS = {
   networks: ["cafe1", "offic"],
   isOlder: false,
 } as const
+const OVERTAKEN = { ...REFUSALS, networks: [], isOlder: true, hasLaterCause: true }
 
 test.each<[string, Failure]>([
   ["http_429", { cause: "http_429" }],
@@ -68,6 +69,8 @@ test.each<[string, Failure]>([
     "later_1_paused_2_place_x_http_403",
     { cause: "http_403", askedMs: 60_000, refusals: { ...REFUSALS, networks: [], isOlder: true } },
   ],
+  ["paused_2_place_x_then_http_521", { cause: "http_521", refusals: OVERTAKEN }],
+  ["paused_2_place_x_upper_eai_again", { cause: "EAI_AGAIN", refusals: OVERTAKEN }],
   ["later_03_http_429", { cause: "later_03_http_429" }],
 ])("the cause %s means %j", (packed, failure) => {
   expect(decodeCause(packed)).toEqual(failure)
@@ -81,6 +84,8 @@ test("every cause is packed again as it was read", () => {
     "later_zzzzzzz",
     "refused_9_early",
     "paused_0_place",
+    "paused_1_early_x_then",
+    "paused_1_early_x_upper",
     "x",
     "07",
     "cafe1x",

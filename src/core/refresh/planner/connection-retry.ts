@@ -10,7 +10,6 @@ import { unreachableHostOf } from "../causes.ts"
 import { isStorageWitness } from "../state/member-id.ts"
 import { ORDER_SEND_TIMEOUT_MS } from "../timings.ts"
 import type { ClockReadings, ClusterState } from "../types.ts"
-import type { LaterFailure } from "./later-failure.ts"
 import { backoffMs } from "./retry-times.ts"
 import type { PlannerView, StepOutput } from "./step-output.ts"
 
@@ -32,7 +31,6 @@ export function reconnectFromMs(cause: CauseCode, failedAtMs: number): number {
 export class ConnectionRetry {
   readonly #random: Random
   readonly #isEnabled: boolean
-  readonly #laterFailure: LaterFailure
   /** When the attempt in progress began. Null if there is none. */
   #connectingSinceMs: number | null = null
   #next = { awaitedMs: -Infinity, otherwiseMs: -Infinity }
@@ -43,21 +41,15 @@ export class ConnectionRetry {
   /** True if a request has failed after a connection, and no connection has failed since. */
   #wasMisleading = false
 
-  constructor(random: Random, isEnabled: boolean, laterFailure: LaterFailure) {
-    this.#laterFailure = laterFailure
+  constructor(random: Random, isEnabled: boolean) {
     this.#random = random
     this.#isEnabled = isEnabled
   }
 
   /** True if a connection has to succeed before the next refresh lock. */
-  applies(state: ClusterState): boolean {
-    const { failures, lock, members } = state
-    if (!this.#isEnabled || lock !== null || this.#unreachableHostIn(state) === null) return false
+  applies({ failures, lastFailure, lock, members }: ClusterState): boolean {
+    if (!this.#isEnabled || lock !== null || unreachableHostOf(lastFailure) === null) return false
     return failures >= ATTEMPTS_WITH_LOCK || members.some(({ id }) => isStorageWitness(id))
-  }
-
-  #unreachableHostIn(state: ClusterState): ReturnType<typeof unreachableHostOf> {
-    return unreachableHostOf(this.#laterFailure.causeIn(state) ?? state.lastFailure)
   }
 
   /** True if the backoff between two locks doesn't count, because the connection decides. */
@@ -121,7 +113,7 @@ export class ConnectionRetry {
     const startedMs = this.#connectingSinceMs ?? at.now
     this.#connectingSinceMs = null
     if (!this.applies(state)) return
-    this.#isReached = unreachableHostOf(failure) !== this.#unreachableHostIn(state)
+    this.#isReached = unreachableHostOf(failure) !== unreachableHostOf(state.lastFailure)
     if (this.#isReached) return
     this.#wasMisleading = false
     this.#pauseFrom(startedMs)

@@ -110,16 +110,6 @@ function ownReport(
   }
 }
 
-/**
- * Returns what to report if an attempt fails for another reason after a rejection, so that the
- * count isn't lost. Null if there were no rejections.
- */
-export function earlierRefusals({ failureDetails, lastFailure }: ClusterState): Failure | null {
-  const refusals = failureDetails?.refusals
-  if (lastFailure === null || refusals === undefined) return null
-  return { cause: lastFailure, refusals: { ...refusals, isOlder: true } }
-}
-
 export interface RefusalView {
   /** The network of this device. Null if it isn't known. */
   readonly network: string | null

@@ -4,7 +4,6 @@ import {
   ConnectionRetry,
   reconnectFromMs,
 } from "../../../../src/core/refresh/planner/connection-retry.ts"
-import { LaterFailure } from "../../../../src/core/refresh/planner/later-failure.ts"
 import { type PlannerView, StepOutput } from "../../../../src/core/refresh/planner/step-output.ts"
 import { STORAGE_WITNESS_KEY } from "../../../../src/core/refresh/state/member-id.ts"
 import { ORDER_SEND_TIMEOUT_MS } from "../../../../src/core/refresh/timings.ts"
@@ -35,12 +34,8 @@ test.each<[string, string, Partial<ClusterState>]>([
   ["errors of the server", "lock", { lastFailure: "http_503" }],
   ["a refresh that is in doubt", "lock", { lock: lockInDoubt() }],
 ])("after %s, the next step is: %s", (_, expected, changes) => {
-  expect(stepOf(new ConnectionRetry(longest, true, new LaterFailure()), viewAt(0, changes))).toBe(
-    expected,
-  )
-  expect(stepOf(new ConnectionRetry(longest, false, new LaterFailure()), viewAt(0, changes))).toBe(
-    "lock",
-  )
+  expect(stepOf(new ConnectionRetry(longest, true), viewAt(0, changes))).toBe(expected)
+  expect(stepOf(new ConnectionRetry(longest, false), viewAt(0, changes))).toBe("lock")
 })
 
 test.each([
@@ -48,7 +43,7 @@ test.each([
   ["CERT_HAS_EXPIRED", "lock"],
   ["ENOTFOUND", 4_000],
 ])("one connection is tried at a time, and failure %s leads to %s", (failure, expected) => {
-  const retry = new ConnectionRetry(longest, true, new LaterFailure())
+  const retry = new ConnectionRetry(longest, true)
 
   expect([0, 50].map((now) => stepOf(retry, viewAt(now)))).toEqual(["connect", Infinity])
   expect(retry.nextMs(OUTAGE, at(50))).toBe(ORDER_SEND_TIMEOUT_MS)
@@ -61,7 +56,7 @@ test.each<[string, (retry: ConnectionRetry) => void, string | number]>([
   ["a user's command", (retry) => retry.endPause(), "connect"],
   ["a new token", (retry) => retry.stateChanged(OUTAGE, { ...OUTAGE, pair: pair(2) }), "connect"],
 ])("%s cuts the backoff of a long outage short", (_, act, expected) => {
-  const retry = new ConnectionRetry(longest, true, new LaterFailure())
+  const retry = new ConnectionRetry(longest, true)
   for (let count = 0; count < 10; count += 1) retry.ended("ECONNREFUSED", viewAt(0))
 
   expect(stepOf(retry, viewAt(0))).toBeGreaterThan(15_000)
@@ -70,7 +65,7 @@ test.each<[string, (retry: ConnectionRetry) => void, string | number]>([
 })
 
 test("locks keep their backoff while connections succeed but requests fail", () => {
-  const retry = new ConnectionRetry(longest, true, new LaterFailure())
+  const retry = new ConnectionRetry(longest, true)
   retry.awaited(at(0))
   retry.ended(null, viewAt(0))
   expect(retry.replacesBackoff(OUTAGE, at(0))).toBe(true)
@@ -85,7 +80,7 @@ test("locks keep their backoff while connections succeed but requests fail", () 
 })
 
 test("a connection that succeeds after one outage doesn't count for the next", () => {
-  const retry = new ConnectionRetry(longest, true, new LaterFailure())
+  const retry = new ConnectionRetry(longest, true)
   stepOf(retry, viewAt(0))
   retry.ended(null, viewAt(10, { failures: 0, lastFailure: null }))
 

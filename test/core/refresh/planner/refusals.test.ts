@@ -6,21 +6,27 @@
 import { describe, expect, test } from "vitest"
 
 import type { RefusalReason } from "../../../../src/core/oauth/types.ts"
+import { withEarlierRefusals } from "../../../../src/core/refresh/planner/later-failure.ts"
 import {
   HOUR_MS,
-  earlierRefusals,
   refusalReport,
   refusedUntilMs,
   type RefusalView,
 } from "../../../../src/core/refresh/planner/refusals.ts"
-import { causeForDisplay } from "../../../../src/core/refresh/failure.ts"
+import { causeForDisplay, detailsOf } from "../../../../src/core/refresh/failure.ts"
 import { type ClusterState, expiresAtMs } from "../../../../src/core/refresh/types.ts"
-import { LOGIN, state } from "../fixtures.ts"
+import { LOGIN, state, UNSPENT } from "../fixtures.ts"
 
 const CAFE = "cafe1"
 const OFFICE = "offic"
 const LOGGED_IN = state(LOGIN)
 const END_MS = LOGGED_IN.pair === null ? 0 : expiresAtMs(LOGGED_IN.pair)
+
+/** Returns what the log keeps of the rejections after a failed connection. */
+function earlierRefusals(now: ClusterState) {
+  const entry = { type: "report", lock: 2, holder: "a", report: UNSPENT } as const
+  return detailsOf(withEarlierRefusals(entry, now, END_MS).report) ?? null
+}
 
 /** Returns the state after the server has rejected once more, at `atMs`. */
 function refused(
