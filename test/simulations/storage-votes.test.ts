@@ -135,6 +135,31 @@ test("a lone device takes the vote of an absent one, and then removes it", async
   expect(await apart.visits(laptop)).toEqual([false])
 })
 
+test.for([1_000, 2_500, 4_000])(
+  "a device that starts %i ms into the leader's removal doesn't return its vote",
+  async (ms) => {
+    const apart = await optedIn(3)
+    const { home, storage } = apart
+    await apart.meet()
+    const leader = home.devices.find((one) => one.status().role === "leader")!
+    const [remover, late] = home.devices.filter((one) => one !== leader)
+    apart.off(late!)
+    storage.callMs = 1_000
+    const startMs = home.nowMs
+    let tookMs = Infinity
+    void remover!.member.coordinator!.remove(leader.member.id, false).then(() => {
+      tookMs = home.nowMs - startMs
+    })
+
+    await home.runFor(ms)
+    await apart.open(late!)
+    await home.runFor(30_000)
+
+    // The removal would otherwise wait for the vote until it gives up, in simulated time.
+    expect(tookMs).toBeLessThan(15_000)
+  },
+)
+
 test.for(["unreachable", "deleted"])(
   "connected devices remove one of them while the object is %s",
   async (fault) => {

@@ -38,6 +38,8 @@ export class VoteRequests {
   readonly #options: VoteRequestsOptions
   readonly #announced = new Map<MemberId, StorageVote>()
   readonly #droppedUntilMs = new Map<MemberId, number>()
+  /** The devices for whose vote a removal on this member is waiting. */
+  readonly #dropping = new Set<MemberId>()
 
   constructor(options: VoteRequestsOptions) {
     this.#options = options
@@ -74,12 +76,14 @@ export class VoteRequests {
    */
   async drop(id: MemberId): Promise<void> {
     const { proposals, runner } = this.#options
+    this.#dropping.add(id)
     this.#tellAll({ type: "drop-vote", id })
     const isDone = (): boolean => {
       const { commit, config, lastIndex } = runner.status
       return !this.#votes(id) && config.voters.length % 2 === 1 && commit === lastIndex
     }
     await proposals.until(isDone, DROP_MS).catch(() => {})
+    this.#dropping.delete(id)
   }
 
   /** The peer may run another program than before. */
@@ -87,6 +91,7 @@ export class VoteRequests {
     this.#announced.delete(id)
     const own = this.#announced.get(this.#options.self)
     if (own !== undefined) this.#send(id, own)
+    for (const dropped of this.#dropping) this.#send(id, { type: "drop-vote", id: dropped })
   }
 
   received(from: MemberId, request: VoteRequest): void {
@@ -96,7 +101,8 @@ export class VoteRequests {
     if (!isFullMember(stateMachine.state, from)) return
     if (request.type === "storage-vote") {
       if (this.usesStorage(from) && !this.#votes(from)) this.#testStorage()
-    } else if (this.mayDrop(request.id)) {
+    } else if (this.#isBesideStorage(request.id)) {
+      // The vote may be gone already, and this member must not give it back if it leads next.
       this.#droppedUntilMs.set(request.id, clock.nowMs() + DROPPED_MS)
       this.#testStorage()
     }
@@ -113,10 +119,12 @@ export class VoteRequests {
 
   /** True for a device that votes beside a storage witness with several votes. */
   mayDrop(id: MemberId): boolean {
+    return this.#isBesideStorage(id) && this.#votes(id)
+  }
+
+  #isBesideStorage(id: MemberId): boolean {
     const { runner, stateMachine } = this.#options
-    return (
-      isWeighted(runner.status.config) && this.#votes(id) && isFullMember(stateMachine.state, id)
-    )
+    return isWeighted(runner.status.config) && isFullMember(stateMachine.state, id)
   }
 
   #votes(id: MemberId): boolean {
