@@ -171,6 +171,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "m0 wakes after two hours, m0 meets a 403, m0 meets missing metadata, m1 follows the advice",
   "a call waits for another device's failure that follows a rejection":
     "all sleep for three months, m0 meets an unknown error code, m1 ensures a login, m1 meets a 521",
+  "a forced call doesn't take another login's token for its refresh":
+    "m0 logs in, m0 meets a 500 with invalid_grant, all sleep for three months, m1 follows the advice, m0 forces a refresh",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

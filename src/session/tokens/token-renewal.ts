@@ -110,9 +110,10 @@ export class TokenRenewal {
     const isSame = token.accessToken === this.#replaced?.accessToken
     const dated = isSame ? { ...token, refreshedHere: false } : token
     const isOlderThanCall = wasIssuedBefore(dated, this.#startedAtUptimeMs)
+    const isOtherLogin = this.#replaced !== null && token.epoch !== this.#replaced.epoch
     // A process that was up to date may share a refresh that was already in progress.
     this.#predatesCall = this.#force
-      ? (this.#isCatchingUp || this.#mayLagUnnoticed) && isOlderThanCall === true
+      ? (this.#isCatchingUp || this.#mayLagUnnoticed || isOtherLogin) && isOlderThanCall === true
       : (isOlderThanCall ?? this.#isCatchingUp)
     this.#isCatchingUp &&= isOlderThanCall === true
     this.#mayLagUnnoticed = false
