@@ -283,6 +283,7 @@ export class StatusReport {
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null,
       expectsQuorum: replicatedLog.expectsQuorum && !isLoggingOut,
+      isElectingThroughStorage: this.#isElectingThroughStorage(),
       electionEndsMs: view.at.wall + replicatedLog.electionLeftMs,
       holderWillResend: this.#holderWillResend(view),
       endedOnDisk: () => this.#endedOnDisk(),
@@ -299,6 +300,13 @@ export class StatusReport {
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
       reachable: this.#isThere,
     }
+  }
+
+  /** See `StageView.isElectingThroughStorage`. */
+  #isElectingThroughStorage(): boolean {
+    const { replicatedLog, storageWitness } = this.#options
+    const works = storageWitness?.isResponding === true && storageWitness.writeFailure == null
+    return works && replicatedLog.expectsQuorum && !replicatedLog.isStarting
   }
 
   /** See `StageView.holderWillResend`. */

@@ -173,6 +173,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "all sleep for three months, m0 meets an unknown error code, m1 ensures a login, m1 meets a 521",
   "a forced call doesn't take another login's token for its refresh":
     "m0 logs in, m0 meets a 500 with invalid_grant, all sleep for three months, m1 follows the advice, m0 forces a refresh",
+  "an idle device doesn't show a slow election":
+    "three computers, m1 waits through 100 s without the server, m1 comes home, half an hour passes, m2 needs a token for half an hour, two hours pass, m0 comes home",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

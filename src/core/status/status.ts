@@ -62,6 +62,8 @@ export interface StageView {
   readonly endedOnDisk?: (() => StageCause) | undefined
   /** True if an election or a read of the storage is about to bring a quorum. */
   readonly expectsQuorum?: boolean | undefined
+  /** True if this member has had a quorum, and expects the next from a storage that works. */
+  readonly isElectingThroughStorage?: boolean | undefined
   /** When that election counts as failed, in ms since 1970. @defaultValue never */
   readonly electionEndsMs?: number | undefined
   /** True if the last stage was `relogin`. Only news of another login then ends it. */
@@ -343,7 +345,7 @@ function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   if (!quorum && view.gotImpossibleState === true) return stageNow("connecting", "false_state")
   if (!quorum && view.trouble !== null) return stageNow("connecting", view.trouble)
   if (!quorum && view.hasOutdated === true) return stageNow("connecting", "outdated_member")
-  if (!quorum) return stageNow("connecting", view.causeWithoutQuorum ?? "no_quorum")
+  if (!quorum) return stageWithoutQuorum(view)
   if (state.dead !== null) return stageNow("connecting", "starting")
   if (lock !== null) return stageDuringLock(view, lock.holder, Math.max(view.lockSinceMs, endsMs))
   const { heldUntilMs, needsRefresh, reachable } = view
@@ -356,6 +358,13 @@ function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   if (!able) return stageNow("connecting", "no_full_member")
   if (heldUntilMs !== null) return stageNow("connecting", "earlier_request", heldUntilMs)
   return stageNow("refreshing", null)
+}
+
+/** An election through a slow storage takes seconds, which only a caller needs to be told. */
+function stageWithoutQuorum(view: StageView): DerivedStage {
+  const { causeWithoutQuorum, isElectingThroughStorage = false, needsRefresh } = view
+  const isSilent = isElectingThroughStorage && !needsRefresh
+  return stageNow(isSilent ? "retrying" : "connecting", causeWithoutQuorum ?? "no_quorum")
 }
 
 /**

@@ -238,6 +238,13 @@ describe("the stage after the token has ended", () => {
     expect(stage(open, { wallMs: ENDS + 900_000 })).toBe("connecting slow_answer")
   })
 
+  test("an election through the storage is shown only if a token is needed", () => {
+    const electing = { ...expired, quorum: false, isElectingThroughStorage: true }
+
+    expect(stage(state(LOGIN), electing)).toBe("retrying no_quorum")
+    expect(stage(state(LOGIN), { ...electing, needsRefresh: true })).toBe("connecting no_quorum")
+  })
+
   test("a slow attempt replaces the cause of the last one, unless that failed to connect", () => {
     const retried = (lastFailure: string) => ({ ...state(LOGIN, lock()), failures: 1, lastFailure })
 
