@@ -85,7 +85,17 @@ export function networkName(hash: string): string {
     .padEnd(NETWORK_NAME_LENGTH, "0")
 }
 
-export function encodeCause({ askedMs, cause, refusals }: Failure): CauseCode {
+export function encodeCause(failure: Failure): CauseCode {
+  const { cause, refusals } = failure
+  const packed = encodeDetails(failure)
+  if (refusals?.hasLaterCause !== true || refusals.networks.length <= 1) return packed
+  if (packed.endsWith(encodeLaterCause(cause))) return packed
+  // The cause didn't fit. Forgetting the oldest network only costs another attempt from there.
+  const networks = refusals.networks.slice(0, -1)
+  return encodeCause({ ...failure, refusals: { ...refusals, networks } })
+}
+
+function encodeDetails({ askedMs, cause, refusals }: Failure): CauseCode {
   const named = refusals?.hasLaterCause === true ? encodeLaterCause(cause) : cause
   const counted = refusals === undefined ? named : prefixed(refusalsPrefix(refusals), named)
   if (askedMs === undefined) return counted

@@ -77,6 +77,19 @@ test.each<[string, Failure]>([
   expect(encodeCause(failure)).toBe(packed)
 })
 
+test.each([
+  { cause: "UNABLE_TO_GET_ISSUER_CERT_LOCALLY" },
+  { cause: "temporarily_unavailable", askedMs: 7_200_000 },
+])("the later cause $cause displaces the older networks", (failure) => {
+  const networks = ["cafe1", "offic", "home1"]
+  const refusals = { ...OVERTAKEN, reason: "unclear", networks } as const
+
+  expect(decodeCause(encodeCause({ ...failure, refusals }))).toEqual({
+    ...failure,
+    refusals: { ...refusals, networks: ["cafe1"] },
+  })
+})
+
 test("every cause is packed again as it was read", () => {
   const word = fc.constantFrom(
     "later",
