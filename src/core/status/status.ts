@@ -182,13 +182,15 @@ export function isWaiting(view: StageView, isAwaited: boolean): boolean {
   const { isEnding = false, stage } = stageOf(view)
   if (stage === "ready") return isEnding
   if (stage === "connecting" || stage === "relogin") return true
-  return isAwaited && state.pair !== null && wallMs >= expiresAtMs(state.pair)
+  return (
+    (isAwaited || isIdleElection(view)) && state.pair !== null && wallMs >= expiresAtMs(state.pair)
+  )
 }
 
 export function deriveStage(view: StageView): DerivedStage {
   const { callerWait, electionEndsMs = Infinity, wallMs } = view
   const { waitSinceMs = callerWait?.sinceMs } = view
-  const silentMs = (waitSinceMs ?? Infinity) + SILENT_MS
+  const silentMs = (waitSinceMs ?? Infinity) + (isIdleElection(view) ? EXPLAIN_MS : SILENT_MS)
   const derived = wallMs < silentMs ? stageOf(view) : stageAfterSilence(view, waitSinceMs ?? wallMs)
   const untilMs = Math.min(
     derived.untilMs ?? Infinity,
@@ -345,7 +347,8 @@ function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   if (!quorum && view.gotImpossibleState === true) return stageNow("connecting", "false_state")
   if (!quorum && view.trouble !== null) return stageNow("connecting", view.trouble)
   if (!quorum && view.hasOutdated === true) return stageNow("connecting", "outdated_member")
-  if (!quorum) return stageWithoutQuorum(view)
+  if (isIdleElection(view)) return stageNow("retrying", "no_quorum")
+  if (!quorum) return stageNow("connecting", view.causeWithoutQuorum ?? "no_quorum")
   if (state.dead !== null) return stageNow("connecting", "starting")
   if (lock !== null) return stageDuringLock(view, lock.holder, Math.max(view.lockSinceMs, endsMs))
   const { heldUntilMs, needsRefresh, reachable } = view
@@ -360,11 +363,9 @@ function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   return stageNow("refreshing", null)
 }
 
-/** An election through a slow storage takes seconds, which only a caller needs to be told. */
-function stageWithoutQuorum(view: StageView): DerivedStage {
-  const { causeWithoutQuorum, isElectingThroughStorage = false, needsRefresh } = view
-  const isSilent = isElectingThroughStorage && !needsRefresh
-  return stageNow(isSilent ? "retrying" : "connecting", causeWithoutQuorum ?? "no_quorum")
+/** An election through a slow storage takes seconds, which at first only a caller is told. */
+function isIdleElection({ isElectingThroughStorage, needsRefresh, quorum }: StageView): boolean {
+  return isElectingThroughStorage === true && !quorum && !needsRefresh
 }
 
 /**

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest"
 
 import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
 import { possibleTokenSenders } from "../../../src/core/refresh/state/members.ts"
-import { deriveStage, type StageView } from "../../../src/core/status/status.ts"
+import { deriveStage, isWaiting, type StageView } from "../../../src/core/status/status.ts"
 import { type ClusterState, expiresAtMs } from "../../../src/core/refresh/types.ts"
 import {
   DOUBT,
@@ -238,10 +238,12 @@ describe("the stage after the token has ended", () => {
     expect(stage(open, { wallMs: ENDS + 900_000 })).toBe("connecting slow_answer")
   })
 
-  test("an election through the storage is shown only if a token is needed", () => {
+  test("an election through the storage is shown if a token is needed, or after 14 s", () => {
     const electing = { ...expired, quorum: false, isElectingThroughStorage: true }
+    const after = (ms: number) => stage(state(LOGIN), { ...electing, waitSinceMs: ENDS - ms })
 
-    expect(stage(state(LOGIN), electing)).toBe("retrying no_quorum")
+    expect(isWaiting(viewOf(state(LOGIN), electing), false)).toBe(true)
+    expect([13_999, 14_000].map(after)).toEqual(["retrying no_quorum", "connecting no_quorum"])
     expect(stage(state(LOGIN), { ...electing, needsRefresh: true })).toBe("connecting no_quorum")
   })
 

@@ -90,7 +90,8 @@ export function withLoginMoveLock<T>(
   return withSession(context, async (session) => {
     const isWhole = await waitForFullyLoadedState(session, context, FIND_DEVICES_MS)
     const { cause, stage } = session.status()
-    if (isWhole && stage !== "connecting" && cause !== "removed")
+    const isConnecting = stage === "connecting" || (stage === "retrying" && cause === "no_quorum")
+    if (isWhole && !isConnecting && cause !== "removed")
       return Mover.run(
         gatewayClients,
         session,
