@@ -42,7 +42,7 @@ export const EN = {
     no_quorum: "too few devices can be reached to agree on the next token",
     outdated_member: "a required device is running an outdated version of quorate",
     outdated: "the other devices use a newer version of quorate than this application",
-    in_doubt: "the response to the last refresh was lost",
+    in_doubt: "it is unknown whether the last refresh succeeded",
     spent_elsewhere: "another device has refreshed and cannot be reached",
     holder_away:
       "a device that can't be reached has begun a refresh, and may have the only valid token",

@@ -36,7 +36,7 @@ export const ZH_HANS: typeof EN = {
     no_quorum: "可连接的设备太少，无法就下一个令牌达成一致",
     outdated_member: "达成一致所需的一台设备上的 quorate 版本过旧",
     outdated: "其他设备使用的 quorate 版本比此应用的更新",
-    in_doubt: "上次刷新的应答丢失了",
+    in_doubt: "无法确定上次刷新是否成功",
     spent_elsewhere: "另一台设备已刷新，但无法连接",
     holder_away: "有一台无法连接的设备已开始刷新，唯一有效的令牌可能在它那里",
     slow_answer: "服务器尚未应答",

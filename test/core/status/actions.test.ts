@@ -83,7 +83,7 @@ test("the text and the labels are finished, in both languages", () => {
 test("a user who only has to wait is told until when", () => {
   const nextAttemptAt = new Date(2030, 0, 1, 13, 1, 20).getTime()
   expect(describeStage(status("in_doubt", { nextAttemptAt, since: nextAttemptAt - 1 })).text).toBe(
-    "The response to the last refresh was lost. The next attempt is at 13:01:20.",
+    "It is unknown whether the last refresh succeeded. The next attempt is at 13:01:20.",
   )
 })
 

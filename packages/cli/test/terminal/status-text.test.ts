@@ -125,7 +125,7 @@ test("`status` says who tries next after a lost response, and what is faster", (
   const lines = statusText({ ...WELL, ...lost, ...times, takeoverAdvised: true }, look).split("\n")
 
   expect(lines.slice(3, 7)).toEqual([
-    "  because      the response to the last refresh was lost",
+    "  because      it is unknown whether the last refresh succeeded",
     "  next attempt in 2 min, by desk",
     "  or now       log in: quorate login",
     "  or           try again at once, at the risk of the login: quorate takeover",
