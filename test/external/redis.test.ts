@@ -218,11 +218,13 @@ test("calls to Redis that fail together close their connection once, without a w
 
 /** Starts two nodes of a cluster. The first one has all keys. */
 async function cluster(...settings: readonly string[]) {
-  const enabled = ["--cluster-enabled", "yes", ...settings]
-  const nodes = [await started(...enabled), await started(...enabled)] as const
+  // By default the bus is 10,000 ports higher, where an outgoing connection may have the port.
+  const [firstBus, secondBus] = [String(await freePort()), String(await freePort())]
+  const enabled = ["--cluster-enabled", "yes", ...settings, "--cluster-port"]
+  const nodes = [await started(...enabled, firstBus), await started(...enabled, secondBus)] as const
   const [first, second] = nodes
   await first.admin("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-  await second.admin("CLUSTER", "MEET", "127.0.0.1", String(first.port))
+  await second.admin("CLUSTER", "MEET", "127.0.0.1", String(first.port), firstBus)
   for (const node of nodes) {
     await expect
       .poll(async () => String(await node.admin("CLUSTER", "INFO")))
