@@ -10,3 +10,7 @@ test.for(Array.from({ length: 12 }, (_, at) => at + 1))(
     expect(await liveStandbyFaults(seed)).toBeNull()
   },
 )
+
+test("a standby login serves a device that learns of a new login and of its end at once", async () => {
+  expect(await liveStandbyFaults(180_004_630)).toBeNull()
+})

@@ -58,6 +58,7 @@ export class StandbyLogin {
   #running: (RunningStandby & { readonly unsubscribe: () => void }) | null = null
   /** What the last check was based on. Null if it has to be repeated. */
   #checked: string | null = null
+  #openChecks = 0
   /** Checks, creation and deletion run one after the other. */
   #queue: Promise<unknown> = Promise.resolve()
   #isClosed = false
@@ -91,6 +92,12 @@ export class StandbyLogin {
     const binding = this.#binding
     if (binding?.id == null || this.#running?.id === binding.id) return false
     return this.#checked !== null && !this.#mayHaveEnded(binding, status)
+  }
+
+  /** True while a check decides whether the standby login stays beside a newer shared login. */
+  mayFollow({ epoch }: ClusterStatus): boolean {
+    const isNewer = this.#options.shared.token() !== null && epoch > (this.#binding?.epoch ?? epoch)
+    return isNewer && this.#running !== null && this.#openChecks > 0
   }
 
   /** A lower epoch proves nothing: a member that starts without a quorum lags behind its disk. */
@@ -147,10 +154,15 @@ export class StandbyLogin {
   }
 
   #queueCheck(restoredId: string | null): Promise<void> {
+    this.#openChecks += 1
     return this.#serially(() => this.#check(restoredId)).then(
-      () => this.#changed(null),
+      () => {
+        this.#openChecks -= 1
+        this.#changed(null)
+      },
       (error: unknown) => {
         this.#options.log?.info("cannot open the standby login", { error })
+        this.#openChecks -= 1
         // The next event or demand tries again.
         this.#checked = null
       },

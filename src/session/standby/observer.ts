@@ -93,7 +93,14 @@ export class Observer {
       decision: this.decide(shared),
     })
     const noQuorumSince = this.#noQuorumSince?.wallMs
-    return { ...status, ...this.#advice(status), ...omitUndefined({ noQuorumSince }) }
+    // Callers would otherwise fail a moment before the standby login can serve them again.
+    const report =
+      status.stage === "relogin" && standby.mayFollow(shared) ? "ready" : status.standby
+    return {
+      ...status,
+      ...this.#advice(status),
+      ...omitUndefined({ noQuorumSince, standby: report }),
+    }
   }
 
   #standbyFacts(status: ClusterStatus): StandbyFacts | null {
