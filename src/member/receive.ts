@@ -69,6 +69,7 @@ export class MessageReceiver {
     voting.heard(from)
     if (this.#silentWithOldId.delete(from)) this.#rejectLater(from)
     if (this.#mustIgnore(from, message)) return
+    if (message.type === "survey") this.#options.peerCheck.surveyed(from)
     rejoin.received(from, message)
     if (rejoin.waitsToRejoin) return
     this.#options.peerCheck.received(from, message)

@@ -64,6 +64,8 @@ export class PeerCheck {
   readonly #shown = new Map<MemberId, TokenVersion & { readonly atMs: number }>()
   /** The pair that each peer is sending, and when it first and last said so. */
   readonly #sending = new Map<MemberId, TokenVersion & { sinceMs: number; atMs: number }>()
+  /** The pair of each peer's last `ask`, if there was no request to report for it. */
+  readonly #askedFor = new Map<MemberId, TokenVersion>()
   readonly #unconfirmedMs = new Map<MemberId, number>()
   #sleeps = 0
   /** The pair of the first inquiry since the start or the last sleep. */
@@ -164,6 +166,15 @@ export class PeerCheck {
     this.#shown.set(from, { epoch, generation, atMs: clock.nowMs() })
   }
 
+  /**
+   * Must be called before a `survey` gets its response. This member may have planned a request
+   * since the peer's `ask`. To the peer the questions have then crossed, and it relies on a report.
+   */
+  surveyed(by: MemberId): void {
+    const pair = this.#askedFor.get(by)
+    if (pair !== undefined) this.#reportOpenRequest(by, pair)
+  }
+
   /** Called when the log may have another pair. */
   pairChanged(): void {
     const { pair: logged } = this.#options.stateMachine.state
@@ -194,8 +205,10 @@ export class PeerCheck {
   #reportOpenRequest(to: MemberId, { epoch, generation }: TokenVersion): void {
     const { isSending, peers, transport } = this.#options
     const pair = { epoch, generation }
+    this.#askedFor.delete(to)
     if (peers.isUpdated(to) && (isSending(pair) || this.#goesBefore(to, pair)))
       transport.send(to, { type: "sending", ...pair })
+    else this.#askedFor.set(to, pair)
   }
 
   /**

@@ -57,6 +57,22 @@ describe("a member without a quorum, where a second use can end the login", () =
     expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
   })
 
+  test("two eager members never both send, however closely one follows the other", async () => {
+    const cluster = await Cluster.loggedIn({ voters: 5, fallback: "eager" })
+    for (const at of [2, 3, 4]) cluster.member(at).crash()
+    cluster.world.network.setFaults({ delayMs: [1, 100] })
+
+    for (let round = 0; round < 60; round += 1) {
+      await cluster.runFor(2 * MINUTE_MS)
+      cluster.demand(round % 2, true)
+      await cluster.runFor(30 + round)
+      cluster.demand(1 - (round % 2), true)
+    }
+
+    await cluster.runFor(MINUTE_MS)
+    expect(cluster.world.server.counts).toMatchObject({ posts: 60, sentTwice: 0 })
+  })
+
   test("a request without the lock is not sent if a new login arrives while it connects", async () => {
     const cluster = await Cluster.loggedIn({ fallback: "eager", lifetimeSeconds: 120 })
     isolate(cluster)
