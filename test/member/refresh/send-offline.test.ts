@@ -58,7 +58,7 @@ describe("a member without a quorum, where a second use can end the login", () =
   })
 
   test("two eager members never both send, however closely one follows the other", async () => {
-    const cluster = await Cluster.loggedIn({ voters: 5, fallback: "eager" })
+    const cluster = await Cluster.loggedIn({ members: 5, fallback: "eager" })
     for (const at of [2, 3, 4]) cluster.member(at).crash()
     cluster.world.network.setFaults({ delayMs: [1, 100] })
 
