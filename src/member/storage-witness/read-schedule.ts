@@ -43,6 +43,8 @@ export class ReadSchedule {
   #startedAtMs = -Infinity
   /** The pause counts from `atMs`. Null if the next read needs none. */
   #last: { readonly reason: RetryReason; readonly atMs: number } | null = null
+  /** The backoff that a caller has skipped. It goes on if that read fails too. */
+  #skipped: { readonly attempts: number; readonly atMs: number } | null = null
   /** The end of the pause that no caller shortens. The uptime also advances during a sleep. */
   #held = { untilMs: -Infinity, untilUptimeMs: -Infinity }
   /** The end of the pause that the storage has asked for, by the uptime. */
@@ -113,7 +115,10 @@ export class ReadSchedule {
   /** A caller is about to fail. It skips the pause after an outage, unless it keeps asking. */
   looked(): void {
     const nowMs = this.#clock.nowMs()
-    if (this.#last?.reason === "failed" && nowMs >= this.#lookedAtMs + WANTED_MS) this.#last = null
+    if (this.#last?.reason === "failed" && nowMs >= this.#lookedAtMs + WANTED_MS) {
+      this.#skipped = { attempts: this.#attempts, atMs: this.#last.atMs }
+      this.#last = null
+    }
     this.#lookedAtMs = nowMs
   }
 
@@ -148,6 +153,7 @@ export class ReadSchedule {
   /** A read or a write has shown which version of the object is the newest. */
   confirmed(): void {
     this.#confirmedAtMs = this.#clock.nowMs()
+    this.#skipped = null
   }
 
   readStarted({ hasVotingWitness, witness }: WitnessRunnerView): void {
@@ -170,7 +176,10 @@ export class ReadSchedule {
     const reason = problem === "denied" || problem === "not_found" ? "denied" : "failed"
     // The time for which a call has waited in vain is part of the pause.
     const atMs = problem === "unreachable" ? this.#startedAtMs : this.#clock.nowMs()
-    this.#last = { reason, atMs }
+    const skipped = reason === "failed" ? this.#skipped : null
+    this.#skipped = null
+    this.#attempts = skipped?.attempts ?? this.#attempts
+    this.#last = { reason, atMs: skipped?.atMs ?? atMs }
     this.#askedUntilUptimeMs = this.#clock.uptimeMs() + (retryAfterMs ?? 0)
     this.#holdFor(storagePauseMs({ reason, attempts: 1, isAwaited: true, retryAfterMs }))
   }
@@ -178,6 +187,7 @@ export class ReadSchedule {
   resetBackoff(): void {
     this.#attempts = 0
     this.#last = null
+    this.#skipped = null
   }
 
   get #isWanted(): boolean {
