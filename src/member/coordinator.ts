@@ -119,11 +119,17 @@ async function catchUp(member: Member, options: ClusterCoordinatorOptions): Prom
 /**
  * Peers announce every change, except to a member that sleeps. One of them may have a new login.
  */
-async function hearFromPeers({ context: { sleep }, replicatedLog }: Member): Promise<void> {
+async function hearFromPeers(member: Member): Promise<void> {
+  const { context, login, networkStart, replicatedLog } = member
+  const { sleep } = context
   const { backlog, proposals, runner } = replicatedLog.parts
   sleep.check()
+  // After a start, the stored login alone is enough to show `app_outdated`.
+  const awaitsLeader =
+    networkStart.ageMs < PEERS_MS && login.loginRunner.token()?.isUnconfigured === true
   // The leader's first message may only announce the entries.
-  const isCurrent = (): boolean => !sleep.mayHaveMissedEntries && backlog.isEmpty
+  const isCurrent = (): boolean =>
+    !sleep.mayHaveMissedEntries && backlog.isEmpty && (!awaitsLeader || replicatedLog.isCaughtUp)
   if (!runner.decidesAlone) await proposals.until(isCurrent, PEERS_MS).catch(() => {})
 }
 

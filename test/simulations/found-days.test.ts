@@ -179,6 +179,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 478344608, three computers, no storage, fast storage, revokes previous, m0 logs in, m2 waits through 40 s without the storage, m0 logs out and revokes, the storage is back, the provider ends the grant, the storage is back, m0 needs a token, m1 travels if it works alone, m2 comes home, m2 logs out and revokes, m2 waits through 100 s without the server, m0 shuts down, two months pass, m1 comes home, m1 is updated with a scope, m1 works for an hour, m0 meets a refused connection, the storage fails, the provider ends the grant, m2 leaves",
   "a caller's failed read doesn't postpone a pending logout":
     "fast storage, revokes previous, m0 meets a 502, the storage fails, m1 logs out, m1 loses power with a new token, m1 meets a 502, the storage is back",
+  "a start finds the login that has moved back, before it asks for an update":
+    "three computers, no storage, m1 comes home, m2 comes home, m0 is updated with another server, m0 logs in, m2 shuts down, m1 logs out, m1 logs in, m2 needs a token at once",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {
