@@ -181,6 +181,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "fast storage, revokes previous, m0 meets a 502, the storage fails, m1 logs out, m1 loses power with a new token, m1 meets a 502, the storage is back",
   "a start finds the login that has moved back, before it asks for an update":
     "three computers, no storage, m1 comes home, m2 comes home, m0 is updated with another server, m0 logs in, m2 shuts down, m1 logs out, m1 logs in, m2 needs a token at once",
+  "a Retry-After that no device has got doesn't count after a boot":
+    "the storage fails, m1 loses power, m0 meets a 429, m1 waits through 40 s without the storage",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

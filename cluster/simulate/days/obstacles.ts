@@ -344,8 +344,10 @@ export class Obstacles {
     )
   }
 
-  #pausesAgain(device: string, { faults }: ServerFailure): boolean {
-    const pauseMs = 1_000 * (faults?.outage?.retryAfterSeconds ?? 0)
+  #pausesAgain(device: string, failure: ServerFailure): boolean {
+    // No attempt has met this failure, so no device has got its `Retry-After`.
+    if (this.#failures.get(failure) === -Infinity) return false
+    const pauseMs = 1_000 * (failure.faults?.outage?.retryAfterSeconds ?? 0)
     return this.#facts.nowMs() < this.#waitsRestartAtMs(device) + pauseMs
   }
 
