@@ -183,6 +183,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, no storage, m1 comes home, m2 comes home, m0 is updated with another server, m0 logs in, m2 shuts down, m1 logs out, m1 logs in, m2 needs a token at once",
   "a Retry-After that no device has got doesn't count after a boot":
     "the storage fails, m1 loses power, m0 meets a 429, m1 waits through 40 s without the storage",
+  "a hanging request of the previous login doesn't delay the new one":
+    "m1 logs in after a denial by the storage, m1 meets a lost response, m1 logs in, m1 asks before and after a sleep",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

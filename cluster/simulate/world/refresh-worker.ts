@@ -163,6 +163,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
         return inner.sends(token)
       },
       fence: (key) => inner.fence?.(key),
+      abortReplaced: (current) => inner.abortReplaced(current),
       latest: (refreshLock) => inner.latest(refreshLock),
       sentAgoMs: (refreshLock) => inner.sentAgoMs?.(refreshLock) ?? null,
       kept: (isWanted) => stirred(() => inner.kept(isWanted)),

@@ -114,6 +114,11 @@ export interface RefreshWorker {
    */
   fence?(key: AttemptKey): void
   /**
+   * This token of the log is about to be sent. Aborts the open request of a login that it has
+   * replaced, whose response would be discarded. Doesn't reach a worker of an earlier run.
+   */
+  abortReplaced?(current: TokenKey): void
+  /**
    * Notes that the refresh lock for this token is about to be requested.
    *
    * @throws QuorateError kind `store`.

@@ -56,3 +56,13 @@ export const attemptKey = (pair: TokenPair, lock: number, attempt: number): Atte
   lock,
   attempt,
 })
+
+/**
+ * True if no response to the request can belong to the current login. A new login may have the same
+ * refresh token, and a request without the lock may be for one of its successors.
+ */
+export function isOfReplacedLogin(request: AttemptKey, current: TokenKey): boolean {
+  return (
+    request.epoch < current.epoch && request.parent !== current.parent && request.lock !== NO_LOCK
+  )
+}

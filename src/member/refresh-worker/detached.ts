@@ -13,6 +13,7 @@ import { existsSync, writeFileSync } from "node:fs"
 import { tryOrNull } from "../../core/base/errors.ts"
 import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
+import { isOfReplacedLogin } from "../../core/refresh/attempts.ts"
 import type { AttemptKey, TokenKey } from "../../core/refresh/types.ts"
 import type {
   RefreshWorker,
@@ -93,7 +94,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
    * work.
    */
   #failedUntilMs: number | null = null
-  #isSending = false
+  #sending: AttemptKey | null = null
   #isWithdrawn = false
   #isClosed = false
   /** The marker, while this run has armed the watchdog. */
@@ -130,8 +131,8 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     request: RefreshRequest,
     received: (exchange: Exchange) => void = () => {},
   ): Promise<SendResult> {
-    if (this.#isSending) return { type: "unsent", cause: "courier_busy" }
-    this.#isSending = true
+    if (this.#sending !== null) return { type: "unsent", cause: "courier_busy" }
+    this.#sending = key
     this.#isWithdrawn = false
     let answer: Exchange | null = null
     const keep = (exchange: Exchange): void => received((answer = exchange))
@@ -154,24 +155,30 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
       // The journal failed. When it can be read again, its row will show whether a byte was sent.
       return { type: "in-doubt", cause: "journal_failed" }
     } finally {
-      this.#isSending = false
+      this.#sending = null
     }
   }
 
   override judge(key: AttemptKey, proposal: string): AttemptVerdict {
     // The refresh worker takes the lock a moment after the order. Until then, the lock alone would
     // not show that a request is in progress.
-    return this.#isSending ? { type: "busy" } : super.judge(key, proposal)
+    return this.#sending === null ? super.judge(key, proposal) : { type: "busy" }
   }
 
   override sends(token: TokenKey): number | null {
-    return this.#isSending ? null : super.sends(token)
+    return this.#sending === null ? super.sends(token) : null
   }
 
   override fence(key: AttemptKey): void {
     this.#isWithdrawn = true
     this.#newestProcess?.withdraw()
     super.fence(key)
+  }
+
+  override abortReplaced(current: TokenKey): void {
+    if (this.#sending === null || !isOfReplacedLogin(this.#sending, current)) return
+    this.#newestProcess?.abortRequests()
+    super.abortReplaced(current)
   }
 
   override close(): void {
@@ -385,6 +392,10 @@ export class RefreshWorkerProcess {
 
   withdraw(): void {
     this.#send({ type: "withdrawn" })
+  }
+
+  abortRequests(): void {
+    this.#send({ type: "abort" })
   }
 
   /**

@@ -12,6 +12,7 @@
 import { InvariantError } from "../../core/base/assert.ts"
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
+import { isOfReplacedLogin } from "../../core/refresh/attempts.ts"
 import type { AttemptKey, Lineage, TokenKey, LockKey } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type {
@@ -52,7 +53,8 @@ export interface InlineRefreshWorkerOptions {
 /** Sends from this process. */
 export class InlineRefreshWorker implements RefreshWorker {
   readonly #options: InlineRefreshWorkerOptions
-  #isSending = false
+  #sending: AttemptKey | null = null
+  #aborter = new AbortController()
   /** True if nothing more may be claimed for the current order. */
   #isWithdrawn = false
   /** The responses that the journal hasn't taken yet. */
@@ -80,7 +82,8 @@ export class InlineRefreshWorker implements RefreshWorker {
     received: (exchange: Exchange) => void = () => {},
   ): Promise<SendResult> {
     if (!this.#acquire()) return { type: "unsent", cause: "courier_busy" }
-    this.#isSending = true
+    this.#sending = key
+    this.#aborter = new AbortController()
     this.#isWithdrawn = false
     try {
       return await this.#sendLocked(key, request, received)
@@ -88,7 +91,7 @@ export class InlineRefreshWorker implements RefreshWorker {
       // The journal failed. When it can be read again, its row will show whether a byte was sent.
       return { type: "in-doubt", cause: "journal_failed" }
     } finally {
-      this.#isSending = false
+      this.#sending = null
       this.#options.lock.release()
     }
   }
@@ -131,6 +134,10 @@ export class InlineRefreshWorker implements RefreshWorker {
     journal.void({ ...key, attempt: Math.max(key.attempt, journal.latest(key)) + 2 })
   }
 
+  abortReplaced(current: TokenKey): void {
+    if (this.#sending !== null && isOfReplacedLogin(this.#sending, current)) this.#aborter.abort()
+  }
+
   latest(refreshLock: LockKey): number {
     return this.#options.journal.latest(refreshLock)
   }
@@ -154,7 +161,7 @@ export class InlineRefreshWorker implements RefreshWorker {
   }
 
   holdsResponse(): boolean {
-    if (this.#isSending) return true
+    if (this.#sending !== null) return true
     this.#record()
     const [waiting] = this.#unrecorded
     // Waiting helps only if the journal is locked or its disk is full. A failed one throws here.
@@ -187,7 +194,8 @@ export class InlineRefreshWorker implements RefreshWorker {
     this.#ahead = undefined
     const { encryptionKey } = identity
     const isWithdrawn = (): boolean => this.#isWithdrawn
-    const options = { clock, crypto, encryptionKey, isWithdrawn, journal, send }
+    const aborter = this.#aborter
+    const options = { aborter, clock, crypto, encryptionKey, isWithdrawn, journal, send }
     const sent = await sendRequest(options, { key, request, atMs: clock.uptimeMs() }, ahead)
     if (sent.type === "unsent") return sent
     for await (const answer of iterateResponses(sent)) {

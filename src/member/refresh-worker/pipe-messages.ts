@@ -58,6 +58,8 @@ export type ToRefreshWorker =
     }
   /** After `withdrawn`, no further request of the current order is sent. */
   | { readonly type: "granted" | "withdrawn" }
+  /** Stop waiting for the responses to the current order. 0.9.0 and older ignore this. */
+  | { readonly type: "abort" }
 
 export type FromRefreshWorker =
   | { readonly type: "ready" }

@@ -39,6 +39,8 @@ export interface SendRequestOptions {
   readonly clock: Clock
   /** True once the order's login has ended. Then no further request is claimed. */
   readonly isWithdrawn: () => boolean
+  /** Aborts all requests of the order. Those that were sent are recorded as having no response. */
+  readonly aborter: AbortController
 }
 
 export interface WorkerSendJob {
@@ -118,7 +120,6 @@ class HedgedRefresh {
   /** The first request, then those that repeat it. */
   readonly #requests: readonly RefreshRequest[]
   readonly #hedge: Hedge
-  readonly #aborter = new AbortController()
   /** The result of each request that has finished, by its index, in the order of completion. */
   readonly #results = new Map<number, SentRequest>()
   readonly #chosen = Promise.withResolvers<SentRequest>()
@@ -148,9 +149,10 @@ class HedgedRefresh {
     invariant(request !== undefined, "a hedge sends only the requests that it was given")
     const order = { key: { ...key, attempt: key.attempt + index }, request, atMs, proxy }
     const mayClaim = (): boolean => this.#mayClaim(index)
+    const { signal } = this.#parts.aborter
     let result: SentRequest
     try {
-      result = await sendOnce(this.#parts, order, { ahead, mayClaim, signal: this.#aborter.signal })
+      result = await sendOnce(this.#parts, order, { ahead, mayClaim, signal })
     } catch (error) {
       // After a second request has begun, its response must not be lost over this error.
       if (!this.#hedge.isHedged) this.#chosen.reject(error)
@@ -193,7 +195,7 @@ class HedgedRefresh {
         )
       }
       case "abort":
-        return this.#aborter.abort()
+        return this.#parts.aborter.abort()
       case "finish":
         this.#isFinished = true
     }

@@ -104,6 +104,7 @@ class RefreshWorkerLoop {
   #ahead: PreopenedConnection | undefined
   #isSending = false
   #isWithdrawn = false
+  #aborter = new AbortController()
   #isAlone = false
   /** Ends an order's wait for its refresh lock. */
   #grant: (isGranted: boolean) => void = () => {}
@@ -195,6 +196,7 @@ class RefreshWorkerLoop {
         if (this.#files === null || this.#isSending) return
         this.#isSending = true
         this.#isWithdrawn = false
+        this.#aborter = new AbortController()
         clearTimeout(this.#idle)
         void this.#handle(
           this.#files,
@@ -202,6 +204,8 @@ class RefreshWorkerLoop {
           message.waits === true ? this.#waitForMachineLock() : undefined,
         )
         return
+      case "abort":
+        return this.#aborter.abort()
       case "granted":
       case "withdrawn":
         this.#isWithdrawn = message.type === "withdrawn"
@@ -289,6 +293,7 @@ class RefreshWorkerLoop {
       }
       const { encryptionKey } = setup
       const options = {
+        aborter: this.#aborter,
         clock: systemClock,
         crypto: { sealerTo },
         encryptionKey,

@@ -229,11 +229,12 @@ export class RefreshSender {
    * applied. Sends it again if the refresh is in doubt.
    */
   async send(lock: RefreshLock, permission: SendConditions): Promise<AttemptResult> {
-    const { targets } = this.#options
+    const { targets, worker } = this.#options
     const pair = this.#pairOf(lock)
     const endpoint = this.#options.endpoint()
     this.#retryAfterMs = null
     if (pair === null || endpoint === null) return this.checkJournal(lock, TOO_LATE)
+    worker.abortReplaced?.(attemptKey(pair, lock.number, 1))
     const target = targets.ofLock(lock.number) ?? null
     return sendIfAllowed(this.#options.gate, {
       ...permission,

@@ -57,7 +57,7 @@ async function tokenEndpoint(): Promise<Endpoint> {
   const server = createServer((_, response) => {
     at.posts += 1
     at.arrived()
-    setTimeout(() => response.end('{"access_token":"a"}'), at.delayMs)
+    setTimeout(() => response.end('{"access_token":"a"}'), at.delayMs).unref()
   })
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
   onTestFinished(() => void server.close())
@@ -343,6 +343,39 @@ test.for(["is refused its lock", "gets no answer", "loses its host"])(
     expect(server.posts).toBe(0)
   },
 )
+
+const NEW_LOGIN = { epoch: 2, generation: 1, parent: "q", lock: 12, attempt: 1 }
+
+test.for(["process", "inline"])("a new login aborts the old one's request (%s)", async (kind) => {
+  const server = await tokenEndpoint()
+  const worker = courier(newProfile(), kind === "process" ? PROGRAM : null)
+  const { request } = orderTo(server)
+  server.delayMs = 600_000
+  server.arrived = () => worker.abortReplaced!(NEW_LOGIN)
+
+  expect(await worker.send(KEY, request)).toMatchObject({ exchange: { response: null } })
+
+  expect(worker.sends(KEY)).toBe(1)
+  server.delayMs = 0
+  expect(await worker.send(NEW_LOGIN, request)).toMatchObject({ exchange: { failure: null } })
+})
+
+test.for([
+  ["is of the same login", { ...KEY, epoch: NEW_LOGIN.epoch }],
+  ["has the new login's refresh token", { ...KEY, parent: NEW_LOGIN.parent }],
+  ["was sent without the lock", { ...KEY, lock: 0 }],
+] as const)("a request that %s isn't aborted", async ([, key]) => {
+  const server = await tokenEndpoint()
+  server.delayMs = 100
+  for (const program of [PROGRAM, null]) {
+    const worker = courier(newProfile(), program)
+    server.arrived = () => worker.abortReplaced!(NEW_LOGIN)
+
+    const result = await worker.send(key, orderTo(server).request)
+
+    expect(result).toMatchObject({ exchange: { failure: null } })
+  }
+})
 
 test("an unused refresh worker ends after its time limit, and at once when its primary process ends", async () => {
   const at = newProfile()
