@@ -185,6 +185,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "the storage fails, m1 loses power, m0 meets a 429, m1 waits through 40 s without the storage",
   "a hanging request of the previous login doesn't delay the new one":
     "m1 logs in after a denial by the storage, m1 meets a lost response, m1 logs in, m1 asks before and after a sleep",
+  "the aborted request fails no call of the new login":
+    "m1 logs in after a denial by the storage, m1 meets a lost response, m1 logs in, m1 needs a token at once",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -307,11 +307,14 @@ export class EffectRunner {
     ended: (end: AttemptEnd) => void,
   ): Promise<void> {
     const { forgetHistory, sender, stateMachine } = this.#options
+    const { pair } = stateMachine.state
     try {
       const entry = await this.#whenNotBusy(work)
       const { number } = lock
       if (entry === "busy") return this.#decide({ type: "busy", lock: number })
-      if (!isWithdrawn(entry)) ended(attemptEnd(entry))
+      // The callers of a new login would take that failure for their own.
+      const isOutdated = entry.type !== "result" && isOtherLogin(pair, stateMachine.state.pair)
+      if (!isWithdrawn(entry) && !isOutdated) ended(attemptEnd(entry))
       if (entry.type === "unsent") return this.#decide({ ...entry, lock })
       const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(lock) : null
       const { retryAfterMs } = sender
@@ -360,6 +363,11 @@ export class EffectRunner {
       this.#fail(error)
     }
   }
+}
+
+function isOtherLogin(before: TokenPair | null, now: TokenPair | null): boolean {
+  if (before === null || now === null) return false
+  return before.epoch < now.epoch && before.lineage !== now.lineage
 }
 
 /** An attempt that became unnecessary or was put off is not reported as a failure. */
