@@ -71,6 +71,20 @@ test.each([
   expect(changesFrom(voters, members)).toBe(expected)
 })
 
+test("the storage never gets a majority by itself", () => {
+  const states = ["", "-", "?", "+", "!", "!-"]
+  const lists = ["a", "a?", "a!"].flatMap((a) =>
+    states.flatMap((b) => states.map((c) => `${a} b${b} c${c} S`)),
+  )
+  for (const voters of ["a", "ab", "abc", "Sa", "Sab", "SSab", "SSabc"]) {
+    for (const members of lists) {
+      const steps = changesFrom(voters, members).split(" ")
+      const wrong = steps.filter((step) => step.replaceAll("S", "").length < step.length / 2)
+      expect(wrong, `${voters} with ${members}`).toEqual([])
+    }
+  }
+})
+
 test.each([
   ["Sab", "c", true],
   ["SSabc", "", true],
