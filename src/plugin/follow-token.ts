@@ -1,3 +1,0 @@
-/** For packages: keeping a consumer supplied that never asks for a token itself. */
-
-export { followToken } from "../session/tokens/follow-token.ts"
