@@ -83,6 +83,8 @@ export interface SimulatedMember {
    * The network that its machine is in, as five letters or digits. It can be changed at any time.
    */
   place: string
+  /** While this is true, its machine reaches neither the server nor a storage witness. */
+  offline: boolean
   /**
    * Calls `die` `afterMs` after the next refresh request starts, unless the request has finished by
    * then.

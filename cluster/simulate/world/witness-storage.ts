@@ -50,6 +50,8 @@ export class SimulatedStorage {
   losesSwaps = false
   /** Called for each call to the storage. */
   fault: () => StorageFault | null = () => null
+  /** The requests of these members are lost. */
+  readonly unreachableFrom: Set<SimulatedMember> = new Set()
   /** Called for each call to the storage. An error is its response, and the call has no effect. */
   refusal: (call: "read" | "write") => StorageError | null = () => null
   /** Decides at each start of a member whether it has the URL. */
@@ -77,29 +79,41 @@ export class SimulatedStorage {
     const place = this.haveOtherUrl.has(member) ? "elsewhere" : "object"
     const extended = withStorageWitness(
       { ...options, release: TODAY.version },
-      this.#storageOf(options, place),
+      this.#storageOf(member, options, place),
     )
     return { ...extended, transport: this.#watched(member, extended.transport) }
   }
 
-  #storageOf(options: ClusterCoordinatorOptions, place: Place): WitnessStorage {
+  #storageOf(
+    member: SimulatedMember,
+    options: ClusterCoordinatorOptions,
+    place: Place,
+  ): WitnessStorage {
     return {
       read: () => {
         this.counts.reads += 1
-        return this.#call("read", options.clock, () => this[place])
+        return this.#call(member, "read", options.clock, () => this[place])
       },
       swap: (from, bytes) => {
         this.counts.writes += 1
         this.#world.watch.bytes(bytes)
-        return this.#call("write", options.clock, () => this.#swap(place, from, bytes, options))
+        return this.#call(member, "write", options.clock, () =>
+          this.#swap(place, from, bytes, options),
+        )
       },
     }
   }
 
   /** A process that has died gets no response, but its request still arrives. */
-  #call<T>(call: "read" | "write", clock: Clock, act: () => T): Promise<T> {
+  #call<T>(
+    member: SimulatedMember,
+    call: "read" | "write",
+    clock: Clock,
+    act: () => T,
+  ): Promise<T> {
     const { scheduler } = this.#world
-    const fault = this.fault()
+    const isCutOff = member.offline || this.unreachableFrom.has(member)
+    const fault = isCutOff ? "request lost" : this.fault()
     const halfMs = ((call === "write" ? this.writeMs : null) ?? this.callMs) / 2
     return new Promise((resolve, reject) => {
       const respond = (afterMs: number, settle: () => void): void =>
