@@ -11,6 +11,7 @@ import type { SendVerdict } from "../../../src/core/refresh/planner/may-send.ts"
 const VERDICTS: Readonly<Record<SendVerdict, true>> = {
   send: true,
   "ask-peers": true,
+  "ask-quorum": true,
   superseded: true,
   paused: true,
   "needs-lock": true,

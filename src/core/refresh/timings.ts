@@ -46,6 +46,12 @@ export const PEER_CLOCK_ERROR_MS = 2_000
 export const REQUEST_LIFE_MS = 150_000
 /** No resend is planned for this last part of a grace window, however short the window is. */
 export const WINDOW_MARGIN_MS_MIN = 2_000
+/** How long after its start an attempt to reach a quorum covers a step that can't be undone. */
+export const CONFIRMATION_LIFE_MS = 30_000
+/** How long that attempt may take if the step needs the quorum. It outlasts a call to the storage. */
+export const CONFIRM_REQUIRED_MS = 25_000
+/** How long it may delay a step that also goes on without a quorum. */
+export const CONFIRM_OPTIONAL_MS = 10_000
 /** How long a resend within a grace window waits for the peers. */
 export const RESEND_ASK_MS_MAX = 1_000
 /** How long a resend may be delayed that is due at the last usable moment of a grace window. */

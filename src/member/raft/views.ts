@@ -6,13 +6,18 @@
  * - {@link LogViews.written} adds the entries on this disk that may or may not be committed.
  * - {@link LogViews.confirmed} has everything that was committed before the call, as with
  *   ReadIndex in section 6.4 of Ongaro's dissertation.
+ *
+ * A step that can't be undone reads the applied view after {@link LogViews.confirm}.
  */
 
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
+import type { Transport } from "../../core/ports/transport.ts"
+import { CONFIRM_OPTIONAL_MS } from "../../core/refresh/timings.ts"
 import type { ClusterState } from "../../core/refresh/types.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { StorageWitnessLink } from "../types.ts"
+import { Confirmation } from "./confirmation.ts"
 import { COMMIT_TIMEOUT_MS, type Proposals } from "./proposals.ts"
 import type { RaftRunner } from "./runner.ts"
 import { BARRIER } from "../../core/refresh/barrier.ts"
@@ -30,10 +35,9 @@ export interface LogViewsOptions {
   readonly stateMachine: StateMachine
   readonly storage: Storage
   readonly storageWitness: StorageWitnessLink | undefined
+  readonly transport: Pick<Transport, "kick">
 }
 
-/** How long a confirmation may delay work that can do without it, in ms. */
-const OPTIONAL_MS = 10_000
 /** How long a caller waits for peers that may be about to connect, in ms. */
 export const PEERS_MS = 1_000
 
@@ -75,16 +79,38 @@ export class LogViews {
   }
 
   /**
-   * Like {@link LogViews.confirmed}, for work that also goes on without a quorum. Returns false as
-   * soon as none is expected, which is at once on a device that knows that it is offline.
+   * Tries to reach a quorum now, even if the storage and the peers were unreachable a moment ago:
+   * the network may have just returned. Ends early once they have failed again. Never rejects.
+   */
+  confirm(withinMs: number = CONFIRM_OPTIONAL_MS): Promise<Confirmation> {
+    const { clock, expectsQuorum, storageWitness, transport } = this.#options
+    return Confirmation.ask(clock, async () => {
+      if (this.#decidesAlone()) return true
+      const untilMs = clock.nowMs() + withinMs
+      if (storageWitness?.isResponding === false) storageWitness.endBackoff()
+      if (!expectsQuorum()) transport.kick()
+      const peersUntilMs = Math.min(clock.nowMs() + PEERS_MS, untilMs)
+      if (await this.#confirmedByStorage(withinMs)) return true
+      await this.awaitPeers(peersUntilMs - clock.nowMs())
+      return this.#confirmedByBarrier(untilMs - clock.nowMs())
+    })
+  }
+
+  /**
+   * Like {@link LogViews.confirmed}, for work that does no harm on an old state. Returns false as
+   * soon as no quorum is expected, which is at once on a device that knows that it is offline.
    */
   async tryConfirm(): Promise<boolean> {
-    const { clock, expectsQuorum, proposals, storageWitness } = this.#options
+    const { clock, storageWitness } = this.#options
     if (this.#decidesAlone()) return true
-    const untilMs = clock.nowMs() + OPTIONAL_MS
-    if (storageWitness?.isResponding === true && (await this.#confirmedByStorage(OPTIONAL_MS)))
-      return true
-    const leftMs = untilMs - clock.nowMs()
+    const untilMs = clock.nowMs() + CONFIRM_OPTIONAL_MS
+    const mayRead = storageWitness?.isResponding === true
+    if (mayRead && (await this.#confirmedByStorage(CONFIRM_OPTIONAL_MS))) return true
+    return this.#confirmedByBarrier(untilMs - clock.nowMs())
+  }
+
+  async #confirmedByBarrier(leftMs: number): Promise<boolean> {
+    const { expectsQuorum, proposals } = this.#options
     if (leftMs <= 0 || !expectsQuorum()) return false
     let isApplied = false
     const applied = (): void => {
@@ -102,9 +128,9 @@ export class LogViews {
   }
 
   /** After a start or a sleep, no quorum is expected until the peers have connected. */
-  async awaitPeers(): Promise<void> {
+  async awaitPeers(withinMs: number = PEERS_MS): Promise<void> {
     const { expectsQuorum, proposals } = this.#options
-    await proposals.until(expectsQuorum, PEERS_MS).catch(() => {})
+    await proposals.until(expectsQuorum, Math.max(withinMs, 0)).catch(() => {})
   }
 
   /** Waits until the condition holds, but only while a quorum is expected. */

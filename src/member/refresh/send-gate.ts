@@ -17,18 +17,24 @@ import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import {
   type JournalState,
   maySend,
+  needsQuorum,
   type SendState,
   type SendVerdict,
   type Fallback,
 } from "../../core/refresh/planner/may-send.ts"
 import { allowedResendDelayMs } from "../../core/refresh/planner/resend-rules.ts"
-import { RESEND_ASK_MS_MAX } from "../../core/refresh/timings.ts"
+import {
+  CONFIRM_OPTIONAL_MS,
+  CONFIRM_REQUIRED_MS,
+  RESEND_ASK_MS_MAX,
+} from "../../core/refresh/timings.ts"
 import {
   NO_LOCK,
   type TokenPair,
   type RefreshLock,
   type TokenVersion,
 } from "../../core/refresh/types.ts"
+import type { Confirmation } from "../raft/confirmation.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { PeerCheckReceipt } from "./peer-check.ts"
@@ -47,6 +53,8 @@ export interface SendGate {
   readonly isLoggedOut: () => boolean
   readonly hasLeader: () => boolean
   readonly hasStandby: () => boolean
+  /** See `LogViews.confirm`. */
+  readonly confirm: (withinMs: number) => Promise<Confirmation>
   readonly fallback: Fallback
   readonly peerCheck: PeerKnowledge
   readonly oldDisk: RestoredDisk
@@ -80,6 +88,8 @@ export interface SendConditions {
 }
 
 export interface Attempt<Result> extends SendConditions {
+  /** The commit of the lock, for the first attempt under it. Any other attempt asks a quorum. */
+  readonly confirmation: Confirmation | null
   readonly pair: TokenPair
   /** The refresh lock. Null for a local fallback. */
   readonly lock: RefreshLock | null
@@ -93,7 +103,7 @@ export interface Attempt<Result> extends SendConditions {
 }
 
 export type Refusal =
-  | { readonly type: Exclude<SendVerdict, "send" | "ask-peers" | `already-${string}`> }
+  | { readonly type: Exclude<SendVerdict, "send" | `ask-${string}` | `already-${string}`> }
   | { readonly type: "already-granted"; readonly response: Recorded<"granted"> }
   | { readonly type: "already-rejected"; readonly response: Recorded<"rejected"> }
   | { readonly type: "unprepared"; readonly cause: CauseCode }
@@ -128,6 +138,7 @@ export async function sendIfAllowed<Result>(
   let history = NOTHING_SENT
   let inquiry: PeerCheckReceipt | null = null
   let request: RefreshRequest | null = null
+  let { confirmation } = attempt
   for (;;) {
     // A member that has stopped may have closed its journal.
     const sends: number | null = isOver()
@@ -137,12 +148,16 @@ export async function sendIfAllowed<Result>(
       history = await readHistory(gate, attempt, sends)
       continue
     }
-    const state: SendState = stateOf(gate, attempt, history, inquiry)
+    const leftMs = deadlineMs - server.read().uptimeMs
+    const state: SendState = stateOf(gate, attempt, { confirmation, history, inquiry, leftMs })
     const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
-    const isLate = server.read().uptimeMs > deadlineMs
-    const verdict = maySend({ ...state, isPaused: state.isPaused || isLate })
+    const verdict = maySend(state)
     gate.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
-    if (verdict === "ask-peers") {
+    if (verdict === "ask-quorum") {
+      const limitMs = needsQuorum(state) ? CONFIRM_REQUIRED_MS : CONFIRM_OPTIONAL_MS
+      // Half of what is left of a grace window is kept for the request.
+      confirmation = await gate.confirm(leftMs > 0 ? Math.min(leftMs / 2, limitMs) : limitMs)
+    } else if (verdict === "ask-peers") {
       inquiry = await peerCheck.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)
     } else if (verdict !== "send") {
       return attempt.refuse(refusalOf(verdict, history), history)
@@ -172,7 +187,7 @@ function allowedDelayMs(
 }
 
 function refusalOf(
-  type: Exclude<SendVerdict, "send" | "ask-peers">,
+  type: Exclude<SendVerdict, "send" | `ask-${string}`>,
   { granted, rejected }: SendHistory,
 ): Refusal {
   if (type !== "already-granted" && type !== "already-rejected") return { type }
@@ -181,11 +196,19 @@ function refusalOf(
   return { type: "already-rejected", response: rejected }
 }
 
+/** What an attempt has found out so far. */
+interface Findings {
+  readonly confirmation: Confirmation | null
+  readonly history: SendHistory
+  readonly inquiry: PeerCheckReceipt | null
+  /** The time until a resend misses its grace window. Infinity if it isn't in one. */
+  readonly leftMs: number
+}
+
 function stateOf<Result>(
   gate: SendGate,
   attempt: Attempt<Result>,
-  history: SendHistory,
-  inquiry: PeerCheckReceipt | null,
+  { confirmation, history, inquiry, leftMs }: Findings,
 ): SendState {
   const { fallback, hasLeader, hasStandby, peerCheck, stateMachine } = gate
   const { dead, provider } = stateMachine.planned()
@@ -198,11 +221,18 @@ function stateOf<Result>(
     hasConsent,
     hasLeader: hasLeader(),
     isCurrent: isCurrent(gate, attempt),
+    quorum: quorumOf(confirmation),
+    isInWindow: leftMs >= 0 && leftMs < Infinity,
     isGrantDead: dead != null,
-    isPaused: attempt.isPaused(),
+    isPaused: attempt.isPaused() || leftMs < 0,
     journal: journalState(gate, attempt, history),
     peers: peerCheck.knowledge(pair, lock !== null, inquiry),
   }
+}
+
+function quorumOf(confirmation: Confirmation | null): SendState["quorum"] {
+  if (confirmation === null || confirmation.isExpired) return "unasked"
+  return confirmation.hasQuorum ? "confirmed" : "unreachable"
 }
 
 /** Without the lock, the pair may be ahead of the log. */

@@ -57,6 +57,7 @@ export class OfflineSender {
     this.#planned = pair
     return sendIfAllowed<OfflineResult>(this.#options.gate, {
       ...permission,
+      confirmation: null,
       endpoint,
       pair,
       lock: null,

@@ -21,8 +21,10 @@ import type {
   RefreshLock,
   MemberId,
 } from "../../core/refresh/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
+import { type CommitConfirmation, Confirmation } from "../raft/confirmation.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { CurrentEndpoint } from "../types.ts"
 import { type AttemptResult, preparationFailureCause, type ResultBuilder } from "./result.ts"
@@ -40,6 +42,7 @@ import type { StateMachine } from "../state/state-machine.ts"
 import type { Targets } from "./targets.ts"
 
 export interface RefreshSenderOptions {
+  readonly clock: Clock
   readonly endpoint: CurrentEndpoint
   readonly gate: SendGate
   readonly resultBuilder: ResultBuilder
@@ -60,6 +63,8 @@ export class RefreshSender {
   } | null = null
   /** The address to which the last request was sent. */
   #lastRequest: { readonly of: TokenEndpoint; readonly url: string } | null = null
+  /** For the lock that was proposed last, until its first attempt. */
+  #commitOf: CommitConfirmation | null = null
 
   /** This device's newest request. Null if it isn't known. */
   #newestRequest: AttemptKey | null = null
@@ -82,6 +87,7 @@ export class RefreshSender {
   recordProposal(proposal: string): void {
     const { pair } = this.#options.stateMachine.state
     if (pair !== null) this.#options.worker.intend(pair.lineage, proposal)
+    this.#commitOf = Confirmation.byCommit(this.#options.clock, proposal)
   }
 
   /** Starts a refresh worker ahead of time. Sends nothing. */
@@ -236,8 +242,11 @@ export class RefreshSender {
     if (pair === null || endpoint === null) return this.checkJournal(lock, TOO_LATE)
     worker.abortReplaced?.(attemptKey(pair, lock.number, 1))
     const target = targets.ofLock(lock.number) ?? null
+    const confirmation = this.#commitOf?.(lock) ?? null
+    this.#commitOf = null
     return sendIfAllowed(this.#options.gate, {
       ...permission,
+      confirmation,
       endpoint,
       pair,
       lock,

@@ -1,3 +1,4 @@
+import { Confirmation } from "../../../src/member/raft/confirmation.ts"
 import type { RefreshSenderOptions } from "../../../src/member/refresh/send.ts"
 
 /**
@@ -14,6 +15,7 @@ export function senderOptions(
   if (!("spenders" in state)) Object.assign(state, { spenders: [] })
   const all = { ...parts, stateMachine: { ...parts.stateMachine, state, planned: () => state } }
   const alone = {
+    confirm: () => Confirmation.ask({ uptimeMs: () => 0 }, () => Promise.resolve(true)),
     fallback: "proof",
     hasLeader: () => false,
     hasStandby: () => false,

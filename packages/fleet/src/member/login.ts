@@ -31,6 +31,7 @@ import type {
 import type { StoreRecord } from "../stores/fleet-store.ts"
 import type { TokenEndpoint } from "#internal/core/ports/token-endpoint"
 import { type LoginOwner, LoginRunner } from "#internal/member/login/login-runner"
+import { Confirmation } from "#internal/member/raft/confirmation"
 import { Proposals, type SharedLog } from "#internal/member/raft/proposals"
 import { RefreshPlanner } from "#internal/core/refresh/planner/planner"
 import { refreshPolicyOf } from "#internal/core/refresh/planner/refresh-policy"
@@ -122,6 +123,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const rank = (): QueueRank => this.#order.rank(stateMachine.state.pair)
     return new LoginRunner({
       clock,
+      confirm: (withinMs) => this.#confirm(withinMs),
       crypto,
       endpoint,
       identity,
@@ -484,6 +486,15 @@ export class FleetLogin implements Coordinator, LoginOwner {
       if (this.#readsLeft > 0) this.#readAgain.later("away")
       this.#readsLeft -= 1
     }
+  }
+
+  /** The store is the quorum of a fleet, and each read brings the whole record. */
+  #confirm(withinMs: number): Promise<Confirmation> {
+    const { clock } = this.#options
+    return Confirmation.ask(clock, async () => {
+      const isReached = this.#read().then(() => this.#isReached)
+      return (await withTimeoutOrNull(clock, withinMs, isReached)) === true
+    })
   }
 
   #reached(): void {

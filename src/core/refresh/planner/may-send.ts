@@ -37,6 +37,13 @@ export interface SendState {
   readonly hasLeader: boolean
   /** The member still runs, knows of no newer pair or logout, and has not lost its lock. */
   readonly isCurrent: boolean
+  /**
+   * Whether a quorum has just confirmed the state that `isCurrent` is read from. For the first
+   * attempt under a lock, the commit of that lock counts. `unreachable`: the member has just tried.
+   */
+  readonly quorum: "unasked" | "confirmed" | "unreachable"
+  /** A resend would arrive within the server's grace window. */
+  readonly isInWindow: boolean
   /** The log says that the server has rejected this token permanently. */
   readonly isGrantDead: boolean
   /**
@@ -69,6 +76,8 @@ export type SendVerdict =
   | "send"
   /** Ask the peers for a newer pair, then decide again. */
   | "ask-peers"
+  /** Try to reach a quorum, then decide again. */
+  | "ask-quorum"
   | "superseded"
   | "paused"
   | "needs-lock"
@@ -97,8 +106,15 @@ export function maySend(state: SendState): SendVerdict {
 
   // Has another member used it? Consent covers a possible replay, not a certain one.
   if (policy === "multi-use") return "send"
+  if (state.quorum === "unasked" && !toleratesReplay(policy)) return "ask-quorum"
+  if (state.quorum === "unreachable" && needsQuorum(state)) return "paused"
   if (peers === "unasked") return "ask-peers"
   return peers === "nothing-newer" ? "send" : "spent-by-peer"
+}
+
+/** Since the last request, another member may have taken the lock over and used the token. */
+export function needsQuorum({ hasConsent, isInWindow, lock }: SendState): boolean {
+  return lock === "resend" && !hasConsent && !isInWindow
 }
 
 function mayBypassLock(state: SendState): boolean {
