@@ -10,12 +10,14 @@ import type {
   CoordinatorEvent,
   Coordinator,
 } from "../../../src/core/ports/coordinator.ts"
+import type { RefreshPolicyOptions } from "../../../src/core/refresh/planner/refresh-policy.ts"
 import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
 import type { LoginRequests } from "../../../src/session/login/authorize.ts"
 import { logIn, logInStandby } from "../../../src/session/login/log-in.ts"
 import { PrimaryProxy } from "../../../src/session/process/failover.ts"
-import { ClusterSession } from "../../../src/session/session.ts"
-import { StandbySwitch } from "../../../src/session/standby/coordinator.ts"
+import { assembleSession } from "../../../src/session/assemble.ts"
+import type { ClusterSession } from "../../../src/session/session.ts"
+import type { StandbySwitch } from "../../../src/session/standby/coordinator.ts"
 import { nameOf } from "../story/hearing.ts"
 import { type MemberClock, memberClock } from "../world/clock.ts"
 import type { SimulatedMember } from "../world/watch.ts"
@@ -34,8 +36,8 @@ interface Application {
 export interface DeviceOptions {
   readonly world: World
   readonly member: SimulatedMember
-  /** False under `fallback: "never"`. */
-  readonly isEnabled: boolean
+  /** What the application passes to `openSession`. */
+  readonly options: RefreshPolicyOptions
   readonly hasCommitter: boolean
   readonly adapt: (device: Device, options: ClusterCoordinatorOptions) => ClusterCoordinatorOptions
   readonly providerOf: (device: Device) => KnownProvider | undefined
@@ -89,7 +91,7 @@ export class Device {
   }
 
   async start(): Promise<void> {
-    const { happened, isEnabled, loginRequests } = this.#options
+    const { happened, loginRequests, options } = this.#options
     const clock = this.#newClock()
     const shared = new PrimaryProxy(clock, () => this.#processes.applicationCloses())
     const application = this.#options.providerOf(this)
@@ -97,19 +99,13 @@ export class Device {
     if (primary !== null) shared.connect(primary)
     // The primary process may be the committer of an earlier version.
     if (application !== undefined) void primary?.run("introduce", { provider: application })
-    const fallback = new StandbySwitch({
+    const { fallback, session } = await assembleSession({
+      options,
       shared,
-      store: this.store,
+      standbyStore: (given) => this.store.withOptions(given),
       clock,
-      isEnabled,
       hasNetwork: () => this.hasNetwork,
       log: null,
-    })
-    const { coordinator } = fallback
-    const session = new ClusterSession({
-      coordinator,
-      fallback,
-      clock,
       provider: null,
       application,
       interactiveLogin: {
@@ -119,8 +115,8 @@ export class Device {
       invite: () => Promise.reject(new Error("a simulated device invites with `admit`")),
       release: () => {},
     })
+    const { coordinator } = fallback
     this.#application = { clock, shared, fallback, coordinator, session }
-    await fallback.start()
     coordinator.subscribe((event) => {
       // The member may outlive the application, whose objects then still get its events.
       if (this.#application?.coordinator === coordinator) happened(this, event)

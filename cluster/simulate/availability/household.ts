@@ -132,7 +132,6 @@ export class Household {
     const member = world.members[this.devices.length]
     if (member === undefined) throw new RangeError("there is no profile for another device")
     world.network.house(member.id, `machine-${member.at}`)
-    const isEnabled = this.#options.fallback !== "never"
     const happened = this.invariants.happened.bind(this.invariants)
     const authorize = (request: LoginRequest): Minted => this.userAuthorizes(device, request)
     const loginRequests = simulatedLoginRequests(world, HOUR_MS / 1_000, authorize)
@@ -143,7 +142,7 @@ export class Household {
       providerOf,
       world,
       member,
-      isEnabled,
+      options: { fallback: this.#options.fallback },
       loginRequests,
       happened,
     })

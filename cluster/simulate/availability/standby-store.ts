@@ -2,6 +2,8 @@
 
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
 import type { GrantFinding } from "../../../src/core/oauth/grant-finding.ts"
+import type { StandbyPolicy } from "../../../src/session/assemble.ts"
+import { parseSessionOptions } from "../../../src/io/wire/options/session.ts"
 import type {
   Binding,
   SavedLogin,
@@ -18,6 +20,7 @@ export class SimulatedStandbyStore implements StandbyStore {
   readonly created: Set<SimulatedMember> = new Set()
   readonly #world: World
   readonly #parent: SimulatedMember
+  #options: StandbyPolicy | null = null
   #binding: Binding | null = null
   #selection: Selection | null = null
   #finding: GrantFinding | null = null
@@ -25,6 +28,12 @@ export class SimulatedStandbyStore implements StandbyStore {
   constructor(world: World, parent: SimulatedMember) {
     this.#world = world
     this.#parent = parent
+  }
+
+  /** Sets the options with which the running application opens its standby logins. */
+  withOptions(options: StandbyPolicy): this {
+    this.#options = options
+    return this
   }
 
   readBinding(): Binding | null {
@@ -73,7 +82,8 @@ export class SimulatedStandbyStore implements StandbyStore {
 
   async open(id: string): Promise<Coordinator | null> {
     const profile = this.profiles.get(id)
-    profile?.start()
+    const { refreshPolicy } = parseSessionOptions({ ...this.#options, profile: id })
+    profile?.start(false, (options) => ({ ...options, refreshPolicy }))
     const coordinator = profile?.coordinator ?? null
     return coordinator && { ...coordinator, close: async () => profile?.crash() }
   }

@@ -221,7 +221,7 @@ class Simulation implements World, ProfileWorld {
       clock: clocks?.[at] ?? { skewMs: 0, drift: 0, countsSleep: false },
       pacing,
       courierSurvives,
-      // As in `open-profile.ts`, a standby login never risks a replay.
+      // The default for users of `foundAlone`. A device passes what `assembleSession` has chosen.
       refreshPolicy: at < 0 ? { ...policy, lastResort: "ask" } : policy,
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
       standbyHooks: () => this.#options.standbyHooks?.(profile),

@@ -6,7 +6,7 @@
  */
 
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
-import type { RefreshPolicy } from "../../core/refresh/planner/refresh-policy.ts"
+import { type RefreshPolicy, refreshPolicyOf } from "../../core/refresh/planner/refresh-policy.ts"
 import { followProxyVariables, hasFlag, isCommandProcess } from "../../io/http/proxy.ts"
 import { networkSettings } from "../../io/machine/caller-settings.ts"
 import type { ClusterOptions, SessionSettings } from "../../io/wire/options/session.ts"
@@ -52,7 +52,8 @@ export function acceptHandover(bytes: Uint8Array): Handover {
   const handover = JSON.parse(Buffer.from(bytes).toString()) as Handover
   Object.assign(process.env, handover.environment)
   if (handover.isCommand) followProxyVariables()
-  return handover
+  // An older release lacks the newer settings, and JSON turns `Infinity` into null.
+  return { ...handover, policy: refreshPolicyOf(handover.policy) }
 }
 
 function boundedEnvironment(env: NodeJS.ProcessEnv): Handover["environment"] {

@@ -14,8 +14,6 @@ import { awaitLazyImport } from "../../core/base/late.ts"
 import { tryOrNull } from "../../core/base/errors.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
 import type { KnownProvider } from "../../core/oauth/provider.ts"
-import { refreshPolicyOf } from "../../core/refresh/planner/refresh-policy.ts"
-import { refreshesWithoutQuorum } from "../../core/status/fail-fast.ts"
 import { isCommandProcess } from "../../io/http/proxy.ts"
 import { hasNetworkFor } from "../../io/machine/interfaces.ts"
 import { systemClock } from "../../io/machine/clock.ts"
@@ -55,8 +53,7 @@ import {
   readRecord,
 } from "../profile/settings.ts"
 import { assertKnownClient } from "../profile/known-client.ts"
-import { ClusterSession } from "../session.ts"
-import { StandbySwitch } from "../standby/coordinator.ts"
+import { assembleSession, type StandbyStoreFactory } from "../assemble.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../devices/device-types.ts"
 import type * as InvitePart from "../invite/invite.ts"
@@ -131,7 +128,6 @@ async function open(
   const joining = { directory, options, keyOf, isShortLived, patienceMs, refreshes, log }
   const election = newElection(joining)
   const { coordinator: shared } = election
-  let coordinator: Coordinator = shared
   log?.info("opening a profile", { quorate: packageVersion(), node: process.version })
   logEvents(shared, log)
   // Read the key before this process can become the primary process. The user may take minutes to
@@ -146,13 +142,13 @@ async function open(
     logTaken(log, record.provider)
     const application = await applicationOf(options, record, directory, sealed)
     if (application !== undefined) election.introduce(application)
-    const fallback = withFallback(shared, joining, sealed)
-    coordinator = fallback.coordinator
-    await keepAliveDuring(fallback.start())
     const invitations = new Set<ServedInvitation>()
-    return new ClusterSession({
-      coordinator,
-      fallback,
+    const { session } = await assembleSession({
+      options,
+      log,
+      shared,
+      standbyStore: standbyStore(joining, sealed),
+      hasNetwork: hasNetworkFor,
       clock: systemClock,
       origins,
       witnessKeys: options.cluster?.witnessKeys,
@@ -161,8 +157,6 @@ async function open(
       application,
       hasDroppedSecret: application && beforeSecretWasDropped(record, application) !== undefined,
       applications: () => recordOf(directory, sealed).applications ?? [],
-      refreshesWithoutQuorum: () =>
-        refreshesWithoutQuorum(options.fallback, shared.provider()?.replayPolicy),
       ...(application && { canRecoverFrom: recoveryOf(shared, application, record) }),
       invite: async (given) => {
         const { openInvitation } = await loadInviteCode()
@@ -176,8 +170,9 @@ async function open(
         for (const invitation of invitations) void invitation.withdraw()
       },
     })
+    return session
   } catch (error) {
-    await coordinator.close()
+    await shared.close()
     throw error
   }
 }
@@ -250,33 +245,17 @@ function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): Pr
  * The standby login has its own primary election, so that it also works beside an older primary
  * process.
  */
-function withFallback(shared: Coordinator, parent: Joining, key: AtRestCipher): StandbySwitch {
-  const { cluster, fallback, idleLimitMs } = parent.options
-  const policy = refreshPolicyOf(parent.options)
-  const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
-    // Many servers put both logins on one grant, so a replay here could revoke the shared login.
-    const options = {
-      ...policy,
-      profile: directory.path,
-      fallback: "proof",
-      lastResort: "ask",
-    } as const
-    const election = newElection({ ...parent, directory, options, refreshes: false, log: null })
-    await election.take()
-    return election.coordinator
+function standbyStore(parent: Joining, key: AtRestCipher): StandbyStoreFactory {
+  const members = parent.options.cluster?.members ?? null
+  return (policy) => {
+    const openStandby = async (directory: ProfileDirectory): Promise<Coordinator> => {
+      const options = { ...policy, profile: directory.path }
+      const election = newElection({ ...parent, directory, options, refreshes: false, log: null })
+      await election.take()
+      return election.coordinator
+    }
+    return new ProfileStandbyStore({ directory: parent.directory, key, members, open: openStandby })
   }
-  const { directory, log } = parent
-  const members = cluster?.members ?? null
-  const store = new ProfileStandbyStore({ directory, key, members, open: openStandby })
-  return new StandbySwitch({
-    shared,
-    store,
-    clock: systemClock,
-    isEnabled: fallback !== "never",
-    hasNetwork: hasNetworkFor,
-    idleLimitMs,
-    log,
-  })
 }
 
 /**
