@@ -33,7 +33,7 @@ export function simulatedLoginRequests(
         { ...settings, issuer: null, tokenEndpoint: ENDPOINTS.token },
         clientSecret,
         signal,
-        ENDPOINTS,
+        { endpoints: ENDPOINTS },
       )
     },
     async runInteractiveLogin({ request, scope }) {

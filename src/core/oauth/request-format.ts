@@ -1,4 +1,7 @@
-/** Token requests in JSON and with fixed headers, for servers that depart from RFC 6749 §3.2. */
+/**
+ * Decides how the provider's `encoding` and `headers` apply to each request to its server. They are
+ * for servers that depart from RFC 6749 §3.2.
+ */
 
 import { isJsonObject } from "./json.ts"
 import type { Pairs, RefreshParameters, RequestFormat } from "./types.ts"
@@ -55,6 +58,32 @@ export function withFormat(
 ): RefreshParameters | null {
   if (format === undefined) return ofLogin
   return { parameters: [], ...ofLogin, format: { ...ofLogin?.format, ...format } }
+}
+
+/** `auxiliary` is a device authorization, a pushed authorization request or a revocation. */
+type RequestKind = "metadata" | "token" | "auxiliary"
+
+/**
+ * Returns the format of a request, and the format in which to repeat it if the server rejects it.
+ * A token request is never repeated, because even a rejected one may have used up its grant.
+ */
+export function formatsFor(
+  kind: RequestKind,
+  format: RequestFormat = {},
+): readonly [first: RequestFormat, ...fallback: RequestFormat[]] {
+  const { encoding, headers = [] } = format
+  // A gateway may want its key for the metadata too, while other servers reject credentials there.
+  if (kind === "metadata") return headers.length > 0 ? [{ headers }, {}] : [{}]
+  // Many servers want JSON only at their token endpoint.
+  return kind === "auxiliary" && encoding === "json" ? [{ headers }, format] : [format]
+}
+
+/**
+ * True if the encoding may be the reason for this status. A server that can't read a body may also
+ * miss the client ID (401), or fail in its parser (500).
+ */
+export function mayRejectEncoding(status: number): boolean {
+  return status >= 400 && status <= 500 && status !== 429
 }
 
 /** Returns the headers of a request in this format. All names are in lower case. */

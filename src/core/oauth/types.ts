@@ -54,7 +54,7 @@ export type ClientIdentity = Pick<ProviderSettings, "issuer" | "tokenEndpoint" |
 
 /** How a server wants its requests. Stored and sent, so the field names must not change. */
 export interface RequestFormat {
-  /** Of the requests to the token endpoint. A form if absent. */
+  /** A form if absent. `formatsFor` says to which requests it applies. */
   readonly encoding?: "form" | "json" | undefined
   /** With names in lower case. */
   readonly headers?: Pairs | undefined
@@ -124,6 +124,11 @@ export interface PreparedRequest {
    * tokens, and would revoke them at the server that the log names.
    */
   readonly hidesResponse?: boolean | undefined
+}
+
+export interface RevocationRequest extends PreparedRequest {
+  /** Builds the same request in the other encoding that the server may want. */
+  readonly fallback?: (() => Promise<PreparedRequest>) | undefined
 }
 
 /**

@@ -9,6 +9,8 @@ import type {
   RefreshParameters,
   Outcome,
   PreparedRequest,
+  RequestFormat,
+  RevocationRequest,
 } from "../oauth/types.ts"
 
 export interface ExchangeOptions {
@@ -84,15 +86,20 @@ export interface TokenEndpoint {
   revoke?(
     refreshToken: string,
     refreshParameters?: RefreshParameters | null,
-  ): Promise<PreparedRequest | null>
+  ): Promise<RevocationRequest | null>
   /**
    * Connects to the endpoint, and sends nothing. If this method is absent, the endpoint counts as
    * reachable.
    *
+   * @param format of the login, in case the metadata has to be fetched.
    * @returns why no connection could be made, or null.
    * @throws QuorateError `DISCOVERY_FAILED` (retryable) if the metadata can't be fetched.
    */
-  tryConnection?(signal: AbortSignal): Promise<CauseCode | null>
-  /** Judges a recorded exchange. The result depends only on the record. Never rejects. */
-  interpret(exchange: Exchange): Promise<Outcome>
+  tryConnection?(signal: AbortSignal, format?: RequestFormat): Promise<CauseCode | null>
+  /**
+   * Judges a recorded exchange. The result depends only on the record. Never rejects.
+   *
+   * @param format as for `tryConnection`.
+   */
+  interpret(exchange: Exchange, format?: RequestFormat): Promise<Outcome>
 }

@@ -84,7 +84,7 @@ export const OWN_CAUSES = {
   proxy_refused: ["PROXY_REFUSED"],
   proxy_invalid: ["PROXY_INVALID"],
   wrong_issuer: ["wrong_issuer"],
-  no_metadata: ["no_metadata", "NO_TOKEN_ENDPOINT"],
+  no_metadata: ["no_metadata", "metadata_refused", "NO_TOKEN_ENDPOINT"],
   client_refused: ["client_refused"],
   settings: [
     "usage",

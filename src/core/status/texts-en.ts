@@ -78,7 +78,7 @@ export const EN = {
     untrusted: "the server's certificate was issued by an untrusted authority ({code})",
     other_host: "the server's certificate is for a different hostname ({code})",
     wrong_issuer: "the server reports a different issuer than the configured one",
-    no_metadata: "no server metadata was found at the issuer's address ({code})",
+    no_metadata: "the issuer's address didn't return the server's metadata ({code})",
     redirected:
       "the server redirects to another address ({code}), but quorate never sends a refresh token there",
     proxy: "the proxy requires a user name and password ({code})",
@@ -174,7 +174,7 @@ export const EN = {
     other_host: "Check the issuer's address, and whether this network requires you to sign in.",
     wrong_issuer: "Set up a new profile with the issuer that the server's own metadata names.",
     no_metadata:
-      "Check the issuer's address, or set up a new profile that names the token endpoint itself.",
+      "Check the issuer's address, the network, and any headers that the server requires. Or set up a new profile that names the token endpoint itself.",
     redirected: "Set up a new profile with the server's current address.",
     proxy: "Set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT, or reach the server without it.",
     proxy_away: "Check HTTPS_PROXY and the network.",

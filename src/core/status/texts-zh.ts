@@ -69,7 +69,7 @@ export const ZH_HANS: typeof EN = {
     untrusted: "本机不认识为服务器签发证书的机构（{code}）",
     other_host: "服务器的证书属于另一个名称（{code}）",
     wrong_issuer: "服务器自称的名称与此配置的签发者不同",
-    no_metadata: "签发者地址上没有服务器的描述（{code}）",
+    no_metadata: "签发者地址没有返回服务器的描述（{code}）",
     redirected: "服务器把请求转到另一个地址（{code}），刷新令牌不会跟随",
     proxy: "代理服务器要求先登录（{code}）",
     proxy_away: "无法连接代理服务器，或代理服务器无法连接目标服务器（{code}）",
@@ -155,7 +155,7 @@ export const ZH_HANS: typeof EN = {
       "如果证书由您的组织签发，请用 NODE_EXTRA_CA_CERTS=FILE 指定该机构；否则请勿信任此网络。",
     other_host: "请检查签发者地址，以及所用网络是否需要先登录。",
     wrong_issuer: "请用服务器元数据中的签发者名称创建新的配置。",
-    no_metadata: "请检查签发者地址，或创建直接指定令牌端点的新配置。",
+    no_metadata: "请检查签发者地址、网络和服务器要求的请求头，或创建直接指定令牌端点的新配置。",
     redirected: "请用服务器当前的地址创建新的配置。",
     proxy:
       "请在代理地址中写明登录信息：HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT，或不经代理连接服务器。",

@@ -10,7 +10,7 @@
 import { causeOfStatus, meaningOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { UNREACHABLE_RETRY_MS } from "../../core/oauth/answers/outcome.ts"
 import { decodeResponseText } from "../../core/oauth/answers/response-fields.ts"
-import type { CauseCode, Exchange, Outcome } from "../../core/oauth/types.ts"
+import type { CauseCode, Exchange, Outcome, RequestFormat } from "../../core/oauth/types.ts"
 import type { MetadataCache } from "./metadata-cache.ts"
 
 /** Metadata that is missing this long after a response, in ms, says nothing about that response. */
@@ -31,10 +31,10 @@ const NO_SUCH_HOST: readonly string[] = [
  */
 const NGINX_PAGE = /<center>\s*(?:nginx|openresty|tengine)/i
 
-/** @param issuer whose metadata named the endpoint that the request went to. */
+/** `issuer` is the server whose metadata named the endpoint that the request went to. */
 export async function reclassifyIfEndpointAbsent(
   metadata: MetadataCache,
-  issuer: string,
+  { format, issuer }: { readonly issuer: string; readonly format: RequestFormat | undefined },
   exchange: Exchange,
   outcome: Outcome,
 ): Promise<Outcome> {
@@ -50,7 +50,7 @@ export async function reclassifyIfEndpointAbsent(
     outcome.cause === causeOfStatus(status)
   const isLongWait = isPage || (outcome.type === "retry-later" && outcome.refusal !== undefined)
   // Whatever the outcome, the next request then goes to the current address.
-  const change = await metadata.changeSince(issuer, startedAtMs, isNotFound && isLongWait)
+  const change = await metadata.changeSince(issuer, startedAtMs, isNotFound && isLongWait, format)
   if (change === "moved" && (isRefusal || (isPage && (isNotFound || ELSEWHERE.includes(status)))))
     return unused("endpoint_moved")
   const isRestarting = change === "missing" && isNotFound && Date.now() - finishedAtMs < RECENT_MS

@@ -9,6 +9,7 @@ import type { AuthorizationServer } from "oauth4webapi"
 import { isQuorateError } from "../../core/base/errors.ts"
 import { findServer } from "../../core/oauth/servers/find.ts"
 import { isJsonObject, asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
+import type { RequestFormat } from "../../core/oauth/types.ts"
 import { checkMetadata, discover, type ServerMetadata } from "./metadata.ts"
 
 /**
@@ -50,14 +51,14 @@ export class MetadataCache {
    *
    * @throws QuorateError `DISCOVERY_FAILED`.
    */
-  async get(issuer: string): Promise<ServerMetadata> {
-    const found = await (this.#found.get(issuer) ?? this.#first(issuer))
-    return isUsable(found) ? found.metadata : (await this.#fetch(issuer, found)).metadata
+  async get(issuer: string, format?: RequestFormat): Promise<ServerMetadata> {
+    const found = await (this.#found.get(issuer) ?? this.#first(issuer, format))
+    return isUsable(found) ? found.metadata : (await this.#fetch(issuer, found, format)).metadata
   }
 
-  #first(issuer: string): Promise<CachedMetadata> {
+  #first(issuer: string, format: RequestFormat | undefined): Promise<CachedMetadata> {
     const stored = this.#stored(issuer)
-    if (stored === null || !isUsable(stored)) return this.#fetch(issuer, stored)
+    if (stored === null || !isUsable(stored)) return this.#fetch(issuer, stored, format)
     const found = Promise.resolve(stored)
     this.#found.set(issuer, found)
     return found
@@ -75,20 +76,25 @@ export class MetadataCache {
     issuer: string,
     sentAtMs: number,
     isUrgent: boolean,
+    format?: RequestFormat,
   ): Promise<"moved" | "missing" | null> {
     const found = (await this.#found.get(issuer)?.catch(() => null)) ?? this.#stored(issuer)
     if (found === null) return null
     if (found.movedAtMs > sentAtMs) return "moved"
     if (!isUrgent && sentAtMs - found.foundAtMs < FRESH_MS) return null
     try {
-      return (await this.#fetch(issuer, found)).movedAtMs > sentAtMs ? "moved" : null
+      return (await this.#fetch(issuer, found, format)).movedAtMs > sentAtMs ? "moved" : null
     } catch (error) {
       return isQuorateError(error) && error.statusCause === "no_metadata" ? "missing" : null
     }
   }
 
-  #fetch(issuer: string, before: CachedMetadata | null): Promise<CachedMetadata> {
-    const fetched = discover(issuer).then((metadata) => {
+  #fetch(
+    issuer: string,
+    before: CachedMetadata | null,
+    format: RequestFormat | undefined,
+  ): Promise<CachedMetadata> {
+    const fetched = discover(issuer, { format }).then((metadata) => {
       const foundAtMs = Date.now()
       const isMoved = before !== null && before.metadata.tokenEndpoint !== metadata.tokenEndpoint
       const found = {

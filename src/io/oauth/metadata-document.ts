@@ -7,6 +7,8 @@ import { type AuthorizationServer, processDiscoveryResponse } from "oauth4webapi
 
 import { causeOfStatus } from "../../core/oauth/answers/http-status.ts"
 import { asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
+import { formatHeaders } from "../../core/oauth/request-format.ts"
+import type { RequestFormat } from "../../core/oauth/types.ts"
 import { errorWithCode } from "../http/answer.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
 import { isEndpointAllowedForIssuer } from "../http/target.ts"
@@ -16,6 +18,8 @@ const REDIRECTS_MAX = 5
 export interface DocumentOptions {
   /** The time limit for each document, in ms. `discover` allows 10,000 by default. */
   readonly timeoutMs: number
+  /** Its headers go only to the issuer's origin, and not to another one that a redirect names. */
+  readonly format?: RequestFormat | undefined
   /** Called with each response and the time when its request was sent, in epoch ms. */
   readonly seen?: ((response: Response, startedAtMs: number) => void) | undefined
 }
@@ -44,13 +48,15 @@ export function documentAddresses({ origin, pathname }: URL): readonly string[] 
 export async function readMetadata(
   place: string,
   issuer: string,
-  { seen, timeoutMs }: DocumentOptions,
+  { format, seen, timeoutMs }: DocumentOptions,
 ): Promise<FoundDocument> {
   const signal = AbortSignal.timeout(timeoutMs)
   let url = place
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects += 1) {
     const startedAtMs = Date.now()
-    const response = await sendSmallRequest(url, { accept: "application/json" }, signal)
+    const isOfIssuer = new URL(url).origin === new URL(issuer).origin
+    const headers = formatHeaders({ accept: "application/json" }, isOfIssuer ? format : {})
+    const response = await sendSmallRequest(url, headers, signal)
     seen?.(response, startedAtMs)
     const to = response.status >= 300 && response.status < 400 && response.headers.get("location")
     if (!to) return { server: await parse(response, issuer), url }

@@ -6,6 +6,8 @@
 
 import type { AuthorizationServer } from "oauth4webapi"
 import { errorCauseChain, errorCodeOrNull, QuorateError, quote } from "../../core/base/errors.ts"
+import { meaningOfCause } from "../../core/oauth/answers/http-status.ts"
+import { formatsFor } from "../../core/oauth/request-format.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import { endpointsOf, findServer } from "../../core/oauth/servers/find.ts"
 import type { Endpoints, KnownServer } from "../../core/oauth/servers/known-server.ts"
@@ -57,20 +59,45 @@ export async function discover(
   issuer: string,
   options: MetadataOptions = {},
 ): Promise<ServerMetadata> {
-  const url = URL.parse(issuer)
-  if (url === null || typeof parseTarget(issuer) === "string") {
+  if (!URL.canParse(issuer) || typeof parseTarget(issuer) === "string") {
     throw discoveryFailed(
       issuer,
       "INSECURE_URL",
       "Use an https: issuer; http: is for loopback only.",
     )
   }
-  const { seen, timeoutMs = TIMEOUT_MS } = options
   const known = (options.known ?? findServer)(issuer)
-  let cause: unknown = null
-  for (const place of documentAddresses(url)) {
+  const causes: unknown[] = []
+  for (const format of formatsFor("metadata", options.format)) {
     try {
-      const answer = await readMetadata(place, issuer, { seen, timeoutMs })
+      return await findMetadata(issuer, known, { ...options, format })
+    } catch (error) {
+      causes.push(error)
+      if (UNREACHED.test(errorCodeFor(error))) break
+    }
+  }
+  const token = options.endpoints?.token ?? known?.endpoints?.token
+  if (token !== undefined && causes.map(errorCodeFor).some(meansNoMetadata))
+    return checkMetadata(issuer, { issuer }, known, options.endpoints)
+  const [cause] = causes
+  if (cause instanceof QuorateError) throw cause
+  const code = errorCodeFor(cause)
+  if (REFUSED.has(meaningOfCause(code))) throw metadataRefused(issuer, code)
+  const hint = code === "EAI_AGAIN" ? "Check the network." : (hintForErrorCode(code) ?? HINT)
+  throw discoveryFailed(issuer, code, hint)
+}
+
+/** Tries each address of the document. @throws the error that says most. */
+async function findMetadata(
+  issuer: string,
+  known: KnownServer | null,
+  options: MetadataOptions,
+): Promise<ServerMetadata> {
+  const { format, seen, timeoutMs = TIMEOUT_MS } = options
+  let cause: unknown = null
+  for (const place of documentAddresses(new URL(issuer))) {
+    try {
+      const answer = await readMetadata(place, issuer, { format, seen, timeoutMs })
       const own = answer.server.issuer
       if (isIssuer(issuer, answer)) {
         const product = known ?? findServer(issuer, answer.server)
@@ -78,7 +105,7 @@ export async function discover(
       }
       if (options.mayBeRenamed !== true || !isEndpointAllowedForIssuer(issuer, own))
         throw otherIssuer(issuer, own)
-      return await discover(own, { ...options, mayBeRenamed: false })
+      return await discover(own, { ...options, format: undefined, mayBeRenamed: false })
     } catch (error) {
       // Keep the first error that isn't about a missing document, because it says more.
       if (cause === null || MISSING.test(errorCodeFor(cause))) cause = error
@@ -86,16 +113,10 @@ export async function discover(
       if (errorCodeFor(error) === "TIMEOUT") break
     }
   }
-  if (cause instanceof QuorateError) throw cause
-  const code = errorCodeFor(cause)
-  const token = options.endpoints?.token ?? known?.endpoints?.token
-  if (meansNoMetadata(code) && token !== undefined) {
-    return checkMetadata(issuer, { issuer }, known, options.endpoints)
-  }
-  const hint = code === "EAI_AGAIN" ? "Check the network." : (hintForErrorCode(code) ?? HINT)
-  throw discoveryFailed(issuer, code, hint)
+  throw cause
 }
 
+const REFUSED: ReadonlySet<string | null> = new Set(["refused", "forbidden", "unclear-refusal"])
 const MISSING = /^http_4(?:04|10)$/
 /** Errors of the network, as Node calls them. */
 const UNREACHED = /^(?:E[A-Z]+|EAI_AGAIN|TIMEOUT|PROXY_\w+)$/
@@ -154,6 +175,15 @@ function otherIssuer(issuer: string, own: string): QuorateError {
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
     hint: "If this is the server that you mean, pass that URL as `issuer`.",
     statusCause: "wrong_issuer",
+  })
+}
+
+/** Its cause isn't the HTTP status, because that would mean a rejected refresh. */
+function metadataRefused(issuer: string, code: string): QuorateError {
+  const message = `${quote(issuer)} rejected the request for its metadata (${code})`
+  return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
+    hint: `${HINT} If the server wants a key, check the provider's headers.`,
+    statusCause: "metadata_refused",
   })
 }
 

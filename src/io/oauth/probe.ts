@@ -6,7 +6,7 @@
 
 import { type ClockOffset, clockOffsetOf } from "../../core/oauth/answers/headers.ts"
 import { QuorateError, quote } from "../../core/base/errors.ts"
-import type { Exchange, ProviderSettings } from "../../core/oauth/types.ts"
+import type { Exchange, ProviderSettings, RequestFormat } from "../../core/oauth/types.ts"
 import { errorCodeFor, discover, hintForErrorCode, type ServerMetadata } from "./metadata.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
 
@@ -25,6 +25,7 @@ interface ServerReport {
 export async function probeServer(
   settings: Pick<ProviderSettings, "issuer" | "tokenEndpoint">,
   timeoutMs: number,
+  format?: RequestFormat,
 ): Promise<ServerReport> {
   const { issuer, tokenEndpoint } = settings
   let clock: ClockOffset | null = null
@@ -32,7 +33,7 @@ export async function probeServer(
     clock = clockOffsetFromResponse(response, startedAtMs) ?? clock
   }
   if (tokenEndpoint === null) {
-    const metadata = await discover(issuer ?? "", { timeoutMs, seen })
+    const metadata = await discover(issuer ?? "", { format, timeoutMs, seen })
     return { metadata, tokenEndpoint: metadata.tokenEndpoint, clock }
   }
   try {
@@ -46,7 +47,8 @@ export async function probeServer(
     throw new QuorateError("DISCOVERY_FAILED", "retryable", message, { hint, statusCause: code })
   }
   // Ignore missing metadata, because that may be the reason why the token endpoint was configured.
-  const metadata = issuer === null ? null : await discover(issuer, { timeoutMs }).catch(() => null)
+  const metadata =
+    issuer === null ? null : await discover(issuer, { format, timeoutMs }).catch(() => null)
   return { metadata, tokenEndpoint, clock }
 }
 
@@ -80,6 +82,7 @@ function exchangeOf({ headers, status }: Response, startedAtMs: number): Exchang
 export async function requestServerTime(
   { issuer, tokenEndpoint }: Pick<ProviderSettings, "issuer" | "tokenEndpoint">,
   timeoutMs: number,
+  format?: RequestFormat,
 ): Promise<Exchange | null> {
   const signal = AbortSignal.timeout(timeoutMs)
   let found: Exchange | null = null
@@ -87,7 +90,7 @@ export async function requestServerTime(
     const exchange = exchangeOf(response, startedAtMs)
     if (clockOffsetOf(exchange) !== null) found = exchange
   }
-  const discovery = issuer === null ? null : discover(issuer, { timeoutMs, seen })
+  const discovery = issuer === null ? null : discover(issuer, { format, timeoutMs, seen })
   const metadata = await discovery?.catch(() => null)
   const endpoint = tokenEndpoint ?? metadata?.tokenEndpoint
   // The metadata may come from a cache, and then it says nothing about the time.

@@ -1,6 +1,6 @@
 /** Revokes a login that no device uses any more, at its authorization server (RFC 7009). */
 
-import { isRevoked } from "../../core/oauth/answers/revocation.ts"
+import { exchangeRevocation, isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { RefreshParameters } from "../../core/oauth/types.ts"
 import type { KnownProvider } from "../../core/oauth/provider.ts"
 import { withFormat } from "../../core/oauth/request-format.ts"
@@ -24,7 +24,8 @@ export async function revoke(
       withFormat(refreshParameters, provider.format),
     )
     if (request === null) return false
-    return isRevoked(await sendExchange(request, { claim: () => true, timeoutMs: TIMEOUT_MS }))
+    const options = { claim: () => true, timeoutMs: TIMEOUT_MS }
+    return isRevoked(await exchangeRevocation(request, (one) => sendExchange(one, options)))
   } catch {
     // The server's metadata can't be read, so we don't know where to revoke.
     return false

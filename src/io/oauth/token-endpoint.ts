@@ -40,8 +40,9 @@ import type {
   PreparedRequest,
   ProviderSettings,
   RequestFormat,
+  RevocationRequest,
 } from "../../core/oauth/types.ts"
-import { formAsJson, formatHeaders } from "../../core/oauth/request-format.ts"
+import { formAsJson, formatHeaders, formatsFor } from "../../core/oauth/request-format.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { MetadataCache } from "./metadata-cache.ts"
 import { tryConnection } from "./try-connection.ts"
@@ -97,11 +98,11 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
     },
     revoke: (refreshToken, refreshParameters) =>
       prepareRevocation(context, refreshToken, refreshParameters),
-    async tryConnection(signal) {
-      const url = settings.tokenEndpoint ?? (await metadata.get(address)).tokenEndpoint
+    async tryConnection(signal, format) {
+      const url = settings.tokenEndpoint ?? (await metadata.get(address, format)).tokenEndpoint
       return tryConnection(url, signal)
     },
-    async interpret(exchange) {
+    async interpret(exchange, format) {
       const plain = decompressed(exchange)
       const judged = context.bound.judge(
         classify(plain, await isCorrect(context, plain), address),
@@ -110,7 +111,12 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
       const outcome =
         settings.issuer === null || settings.tokenEndpoint !== null
           ? judged
-          : await reclassifyIfEndpointAbsent(metadata, settings.issuer, plain, judged)
+          : await reclassifyIfEndpointAbsent(
+              metadata,
+              { issuer: settings.issuer, format },
+              plain,
+              judged,
+            )
       if (outcome.type !== "misconfigured" || isScopeNamed || !isScopeMissing(plain)) return outcome
       scope = ownScope
       return scope === null ? outcome : { type: "unspent", cause: "scope_missing" }
@@ -177,7 +183,9 @@ async function prepareRefresh(
   const { clientSecret, settings } = context
   // Settings always have an issuer or a token endpoint.
   const metadata =
-    settings.tokenEndpoint === null ? await context.metadata.get(settings.issuer ?? "") : null
+    settings.tokenEndpoint === null
+      ? await context.metadata.get(settings.issuer ?? "", format)
+      : null
   if (target !== null && (metadata?.known ?? serverOfSettings(settings))?.hasOneToken !== undefined)
     throw new QuorateError(
       "TARGET_REFUSED",
@@ -230,29 +238,32 @@ async function prepareRevocation(
   context: Context,
   refreshToken: string,
   refreshParameters: RefreshParameters | null = null,
-): Promise<PreparedRequest | null> {
+): Promise<RevocationRequest | null> {
   const { clientSecret, endpoints, settings } = context
+  const { clientKey, dpopKey, format } = refreshParameters ?? {}
   const own = endpoints?.revocation
   // Without metadata we don't know where to revoke.
   if (own === undefined && settings.issuer === null) return null
   const issuer = settings.issuer ?? settings.tokenEndpoint ?? ""
   const { server, revocationEndpoint: url } =
     own === undefined
-      ? await context.metadata.get(issuer)
+      ? await context.metadata.get(issuer, format)
       : { server: { issuer, revocation_endpoint: own }, revocationEndpoint: own }
   if (url === null) return null
-  const { clientKey, dpopKey, format } = refreshParameters ?? {}
   const authentication = createClientAuth(settings, clientSecret, server, clientKey)
-  const build = (token: string, proof?: string): Promise<PreparedRequest> =>
-    requestBuiltBy({ headers: format?.headers }, (transport) =>
-      revocationRequest(server, context.client, authentication, token, {
-        ...transport,
-        additionalParameters: { token_type_hint: "refresh_token" },
-        ...(proof !== undefined && { headers: { dpop: proof } }),
-      }),
-    )
   // A server may want a proof here too, and then checks its nonce, as Bluesky's does.
-  return new DpopRefresh().prepare(url, dpopKey, refreshToken, build)
+  const prepare = (one: RequestFormat): Promise<PreparedRequest> =>
+    new DpopRefresh().prepare(url, dpopKey, refreshToken, (token, proof) =>
+      requestBuiltBy(one, (transport) =>
+        revocationRequest(server, context.client, authentication, token, {
+          ...transport,
+          additionalParameters: { token_type_hint: "refresh_token" },
+          ...(proof !== undefined && { headers: { dpop: proof } }),
+        }),
+      ),
+    )
+  const [first, second] = formatsFor("auxiliary", format)
+  return { ...(await prepare(first)), ...(second && { fallback: () => prepare(second) }) }
 }
 
 /**

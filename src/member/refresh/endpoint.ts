@@ -3,9 +3,14 @@
  * a refresh token decide where it goes, whatever login is current by then.
  */
 
-import { appOutdatedError } from "../../core/base/errors.ts"
+import { appOutdatedError, tryOrNull } from "../../core/base/errors.ts"
 import { isSameClient } from "../../core/oauth/provider.ts"
-import type { ClientIdentity, ProviderSettings, RefreshParameters } from "../../core/oauth/types.ts"
+import type {
+  ClientIdentity,
+  ProviderSettings,
+  RefreshParameters,
+  RequestFormat,
+} from "../../core/oauth/types.ts"
 import { withFormat } from "../../core/oauth/request-format.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -40,11 +45,12 @@ export function endpointOfCluster(
 }
 
 function routingEndpoint(
-  { loginProvider }: StateMachine,
+  stateMachine: StateMachine,
   build: BuildEndpoint,
   current: ClientIdentity,
   agreed: ProviderSettings,
 ): ClusterEndpoint {
+  const { loginProvider } = stateMachine
   const endpointOf = (client: ClientIdentity): TokenEndpoint | null => {
     const provider = loginProvider.forRequests(client, agreed)
     return provider && build(provider.settings, provider.clientSecret, provider.endpoints)
@@ -58,6 +64,14 @@ function routingEndpoint(
     const endpoint = isSameClient(client, current) ? ofCurrent : endpointOf(client)
     if (endpoint === null) throw appOutdatedError()
     return [endpoint, withFormat(given, loginProvider.given.find(client)?.format)]
+  }
+  const currentFormat = (): RequestFormat | undefined => {
+    const { secrets, state } = stateMachine
+    const routed = tryOrNull(() =>
+      route(state.pair && secrets.refreshSecret(state.pair).refreshParameters),
+    )
+    // The login may have moved since, and its headers are only for its own server.
+    return routed?.[0] === ofCurrent ? routed[1]?.format : undefined
   }
   // A response in the journal has to be judged in any case.
   const judge = ofCurrent ?? build({ ...agreed, clientAuthentication: "none" }, null)
@@ -79,7 +93,7 @@ function routingEndpoint(
       const endpoint = build(own.settings, own.clientSecret, own.endpoints)
       return endpoint.revoke?.(refreshToken, withFormat(given, own.format)) ?? null
     },
-    tryConnection: async (signal) => ofCurrent?.tryConnection?.(signal) ?? null,
-    interpret: (exchange) => judge.interpret(exchange),
+    tryConnection: async (signal) => ofCurrent?.tryConnection?.(signal, currentFormat()) ?? null,
+    interpret: (exchange) => judge.interpret(exchange, currentFormat()),
   }
 }

@@ -3,7 +3,7 @@
  * refresh, and none follows a logout. So a rejected revocation is repeated with that secret.
  */
 
-import { isRevoked } from "../../core/oauth/answers/revocation.ts"
+import { exchangeRevocation, isRevoked } from "../../core/oauth/answers/revocation.ts"
 import type { Exchange, PreparedRequest } from "../../core/oauth/types.ts"
 import type { RefreshSecret } from "../state/refresh-secret.ts"
 import type { ClusterEndpoint } from "../types.ts"
@@ -19,11 +19,11 @@ export async function sendRevocation(
 ): Promise<boolean | null> {
   const request = await endpoint?.revoke?.(refreshToken, refreshParameters)
   if (request == null) return null
-  const exchange = await send(request)
+  const exchange = await exchangeRevocation(request, send)
   if (isRevoked(exchange)) return true
   if (isOutage(exchange)) return false
   const second = await endpoint?.revokeAsApplication?.(refreshToken, refreshParameters)
-  return second != null && isRevoked(await send(second))
+  return second != null && isRevoked(await exchangeRevocation(second, send))
 }
 
 export function isOutage({ response }: Exchange): boolean {

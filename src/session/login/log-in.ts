@@ -125,7 +125,8 @@ export async function logInStandby(
     const shared = await templateFor(dependencies)
     const { provider, request, target, targets, terms: loginParameters } = shared
     assertSecondLoginAllowed(serverOfSettings(provider.settings))
-    const found = await serverOf(dependencies, provider, ended)
+    const format = withFormat(loginParameters, provider.format)?.format
+    const found = await serverOf(dependencies, { ...provider, format }, ended)
     if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
     return {
@@ -191,7 +192,7 @@ function serverOf(
   ended: AbortSignal,
 ): Promise<LoginServer> {
   const { resolveLoginServer } = requestsOf(dependencies)
-  return resolveLoginServer(provider.settings, provider.clientSecret, ended, provider.endpoints)
+  return resolveLoginServer(provider.settings, provider.clientSecret, ended, provider)
 }
 
 interface NewLogin {

@@ -40,10 +40,10 @@ export async function learnTimeAfterBoot(options: TimeAfterBootOptions): Promise
   if (kept === null || isOfThisBoot(kept, systemClock) || !seemsValid(kept)) return
   const server = new ServerClock(systemClock, storage)
   if (server.sure) return
-  const { provider } = inspectProfile(directory, atRest)
+  const { format, provider } = inspectProfile(directory, atRest)
   const startedAt = server.read()
   const exchange =
-    provider && (await Promise.race([requestServerTime(provider, TIMEOUT_MS), timeOut()]))
+    provider && (await Promise.race([requestServerTime(provider, TIMEOUT_MS, format), timeOut()]))
   if (exchange === null) return
   server.learn(exchange, startedAt)
   log?.info("asked for the server's time after the machine's start", { known: server.sure })

@@ -4,7 +4,7 @@
  */
 
 import { storeError, tryOrNull } from "../../core/base/errors.ts"
-import type { ProviderSettings, ClientIdentity } from "../../core/oauth/types.ts"
+import type { ProviderSettings, ClientIdentity, RequestFormat } from "../../core/oauth/types.ts"
 import { findProvider, isSameClient, replayPolicyFor } from "../../core/oauth/provider.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
@@ -25,6 +25,8 @@ export interface ProfileFacts {
    * doesn't know any yet.
    */
   readonly provider: ProviderSettings | null
+  /** What an application on this device has set for that provider. May contain secrets. */
+  readonly format?: RequestFormat | undefined
   /** The lifetimes of the newest saved token pair, in ms. Null if there was no login. */
   readonly lifetimes: {
     readonly accessMs: number
@@ -46,10 +48,12 @@ export function inspectProfile(directory: ProfileDirectory, sealed: AtRestCipher
   const lifetimes = pair && { accessMs: pair.lifetimeMs, refreshMs: pair.refreshLifetimeMs }
   const agreed = agreedSettings(log) ?? record.provider?.settings ?? null
   const moved = movedClient(directory, sealed)
-  if (moved === undefined || agreed === null) return { provider: agreed, lifetimes }
-  const own = findProvider(record.applications ?? [], moved)
+  if (agreed === null) return { provider: null, lifetimes }
+  const own = findProvider(record.applications ?? [], moved ?? agreed)
+  const facts = { format: own?.format, lifetimes }
+  if (moved === undefined) return { ...facts, provider: agreed }
   const replayPolicy = replayPolicyFor(moved, agreed, own)
-  return { provider: own === undefined ? null : { ...own.settings, replayPolicy }, lifetimes }
+  return { ...facts, provider: own === undefined ? null : { ...own.settings, replayPolicy } }
 }
 
 /** Returns the client that the log names, and that of the login if it has moved. */

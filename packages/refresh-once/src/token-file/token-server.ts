@@ -5,7 +5,8 @@
 
 import { QuorateError, quote } from "../../../../src/core/base/errors.ts"
 import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
-import type { ClientAuthentication } from "../../../../src/core/oauth/types.ts"
+import { formAsJson, formatHeaders, formatsFor } from "../../../../src/core/oauth/request-format.ts"
+import type { ClientAuthentication, RequestFormat } from "../../../../src/core/oauth/types.ts"
 import { basicAuthorization } from "../../../../src/io/http/headers.ts"
 import { isEndpointAllowedForIssuer, parseTarget } from "../../../../src/io/http/target.ts"
 import { isSameIssuer } from "../../../../src/io/oauth/issuer.ts"
@@ -32,7 +33,7 @@ export async function refreshRequest(
   server: RefreshFileOptions,
   refreshToken: string,
 ): Promise<HttpRequest> {
-  const { clientId, clientSecret = "", headers = {}, refreshParameters = {} } = server
+  const { clientId, clientSecret = "", refreshParameters = {} } = server
   const { authentication, url } = await findEndpoint(server)
   const isBasic = authentication === "client_secret_basic"
   const body = new URLSearchParams({
@@ -42,17 +43,23 @@ export async function refreshRequest(
     ...(!isBasic && { client_id: clientId }),
     ...(authentication === "client_secret_post" && { client_secret: clientSecret }),
   })
-  const own = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value] as const)
+  const own = {
+    accept: "application/json",
+    "content-type": "application/x-www-form-urlencoded;charset=UTF-8",
+    ...(isBasic && { authorization: basicAuthorization(clientId, clientSecret) }),
+  }
   return {
     url,
     method: "POST",
-    headers: [
-      ["accept", "application/json"],
-      ["content-type", "application/x-www-form-urlencoded;charset=UTF-8"],
-      ...(isBasic ? [["authorization", basicAuthorization(clientId, clientSecret)] as const] : []),
-      ...own,
-    ],
-    body: body.toString(),
+    headers: Object.entries(formatHeaders(own, formatOf(server))),
+    body: server.encoding === "json" ? formAsJson([...body]) : body.toString(),
+  }
+}
+
+function formatOf({ encoding, headers = {} }: RefreshFileOptions): RequestFormat {
+  return {
+    encoding,
+    headers: Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]),
   }
 }
 
@@ -76,13 +83,17 @@ async function findEndpoint(server: RefreshFileOptions): Promise<Endpoint> {
 async function readMetadata(issuer: string, options: RefreshFileOptions): Promise<JsonObject> {
   if (typeof parseTarget(issuer) === "string") throw noEndpoint(issuer, "INSECURE_URL")
   let cause = "no_metadata"
-  for (const url of documentAddresses(new URL(issuer))) {
-    const headers = [["accept", "application/json"]] as const
+  const requests = formatsFor("metadata", formatOf(options)).flatMap((format) => {
+    const headers = Object.entries(formatHeaders({ accept: "application/json" }, format))
+    return documentAddresses(new URL(issuer)).map((url) => ({ url, headers }))
+  })
+  for (const { headers, url } of requests) {
     const { fetch } = transportFor(url, options)
     const signal = AbortSignal.timeout(METADATA_MS)
     const answer = await sendRequest({ method: "GET", url, headers, body: null }, fetch, { signal })
     if (answer.status === 0) throw serverUnreachable(answer.error?.code ?? "UNKNOWN")
     const metadata = parseJson(answer.body)
+    if (cause === "no_metadata" && [401, 403].includes(answer.status)) cause = "metadata_refused"
     if (answer.status !== 200 || !isJsonObject(metadata)) continue
     if (isSameIssuer(issuer, String(metadata["issuer"]))) return metadata
     cause = "wrong_issuer"
@@ -102,7 +113,7 @@ export function serverUnreachable(cause: string): QuorateError {
 function noEndpoint(issuer: string, cause: string): QuorateError {
   const message = `the metadata of ${quote(issuer, 256)} cannot be used (${cause})`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-    hint: "check `issuer`, or give `tokenEndpoint`",
+    hint: "check `issuer` and `headers`, or give `tokenEndpoint`",
     statusCause: cause,
   })
 }

@@ -51,7 +51,13 @@ export interface TokenServer {
   readonly clientAuthentication?: "none" | "client_secret_basic" | "client_secret_post" | undefined
   /** Extra parameters for each refresh request, such as `scope` or `resource`. */
   readonly refreshParameters?: Readonly<Record<string, string>> | undefined
-  /** Extra headers for each refresh request, such as `User-Agent`. */
+  /**
+   * How the refresh request is encoded.
+   *
+   * @defaultValue `form`
+   */
+  readonly encoding?: "form" | "json" | undefined
+  /** Extra headers for the refresh request and the issuer's metadata, such as `User-Agent`. */
   readonly headers?: Readonly<Record<string, string>> | undefined
 }
 

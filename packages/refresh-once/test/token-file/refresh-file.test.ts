@@ -16,6 +16,7 @@ import { dirname, join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { isQuorateError } from "../../../../src/core/base/errors.ts"
+import { mockedServer } from "../../../../test/helpers/mocked-server.ts"
 import { expectMode, isPosix } from "../../../../test/helpers/portable.ts"
 import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
 import { tool } from "./tool.ts"
@@ -242,8 +243,19 @@ test("a refresh takes the tool's own headers, and its response can come from a f
   })
   // The server's metadata, and the refresh.
   expect(own).toHaveBeenCalledTimes(2)
-  expect(seen.at(-1)?.get("user-agent")).toBe("my-tool/2.0")
+  expect(seen.map((one) => one.get("user-agent"))).toEqual(["my-tool/2.0", "my-tool/2.0"])
   expect(as.counters()).toMatchObject({ refreshes: 1 })
+})
+
+test("a refresh is sent as JSON if the provider says so", async () => {
+  const { file, logIn } = await tool()
+  const refreshToken = await logIn()
+  const { asked, clientId, issuer } = await mockedServer()
+
+  await refreshFile(file, { issuer, clientId, encoding: "json" })
+
+  expect(asked).toMatchObject([{ headers: { "content-type": "application/json" } }])
+  expect(JSON.parse(asked[0]!.body)).toMatchObject({ refresh_token: refreshToken })
 })
 
 test("a test of a tool needs no server: its fetch gives the response", async () => {

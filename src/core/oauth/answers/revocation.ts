@@ -3,7 +3,8 @@
  * second request does no harm.
  */
 
-import type { Exchange } from "../types.ts"
+import { mayRejectEncoding } from "../request-format.ts"
+import type { Exchange, PreparedRequest, RevocationRequest } from "../types.ts"
 import { findError } from "./dialects.ts"
 import { decodeResponseText } from "./response-fields.ts"
 
@@ -23,4 +24,16 @@ export function isRevoked({ response }: Exchange): boolean {
   if (response?.status !== 400) return false
   const error = findError(decodeResponseText(response.body), response.headers)
   return error?.kind === "dead" || error?.code === "invalid_token"
+}
+
+/** Sends the request, and its fallback if that is needed. Returns the exchange that counts. */
+export async function exchangeRevocation(
+  { fallback, ...request }: RevocationRequest,
+  send: (request: PreparedRequest) => Promise<Exchange>,
+): Promise<Exchange> {
+  const first = await send(request)
+  // This includes `invalid_token`, which a server may also send because it has found no token.
+  if (fallback === undefined || !mayRejectEncoding(first.response?.status ?? 0)) return first
+  const second = await send(await fallback())
+  return !isRevoked(second) && mayRejectEncoding(second.response?.status ?? 0) ? first : second
 }

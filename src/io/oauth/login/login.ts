@@ -28,11 +28,12 @@ import { privateKeyJwt } from "../client-assertion.ts"
 import { expectedIdTokenIssuer, issuerInIdToken } from "../issuer.ts"
 import { endpointsToMetadata } from "../known-endpoints.ts"
 import { unverifiedJwtClaims } from "../../../core/oauth/answers/lifetime.ts"
-import type { Endpoints, KnownServer } from "../../../core/oauth/servers/known-server.ts"
+import type { KnownProvider } from "../../../core/oauth/provider.ts"
+import type { KnownServer } from "../../../core/oauth/servers/known-server.ts"
 import { findServer } from "../../../core/oauth/servers/find.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import type { RefreshParameters, ProviderSettings } from "../../../core/oauth/types.ts"
-import { send, createDpopSender, peekJsonBody } from "./request.ts"
+import { send, createDpopSender, createFormatSender, peekJsonBody } from "./request.ts"
 import { discover, errorCodeFor, hintForErrorCode } from "../metadata.ts"
 import { clockOffsetFromResponse } from "../probe.ts"
 import { isEndpointAllowedForIssuer } from "../../http/target.ts"
@@ -85,7 +86,8 @@ export interface LoginResponse {
 export const CODE_EXCHANGE_TIMEOUT_MS = 30_000
 
 /**
- * @param own the endpoints that the user set. With them the server doesn't need metadata.
+ * With `endpoints`, which the user has set, the server doesn't need metadata.
+ *
  * @throws QuorateError `DISCOVERY_FAILED`, or one of the kind `usage` if neither an issuer nor an
  *   endpoint for logins is set.
  */
@@ -93,7 +95,7 @@ export async function resolveLoginServer(
   settings: ProviderSettings,
   clientSecret: string | null,
   signal: AbortSignal,
-  own: Endpoints = {},
+  { endpoints: own = {}, format }: Pick<KnownProvider, "endpoints" | "format"> = {},
 ): Promise<LoginServer> {
   const { clientId, tokenEndpoint } = settings
   const endpoints = tokenEndpoint === null ? own : { ...own, token: tokenEndpoint }
@@ -104,7 +106,7 @@ export async function resolveLoginServer(
   const { known, server } =
     settings.issuer === null
       ? { known: findServer(issuer), server: { issuer, ...endpointsToMetadata(endpoints) } }
-      : await discover(issuer, { endpoints })
+      : await discover(issuer, { endpoints, format })
   const insecure = isLoopback(new URL(issuer).hostname)
   return {
     server,
@@ -175,10 +177,7 @@ export function withRefreshParameters(
   return {
     ...at,
     ...(clientKey && { authentication: privateKeyJwt(clientKey) }),
-    request: {
-      ...at.request,
-      [customFetch]: (url, options) => sender(url, { ...options, format }),
-    },
+    request: { ...at.request, [customFetch]: createFormatSender(sender, format) },
   }
 }
 

@@ -15,7 +15,12 @@ import {
 import { type JsonObject, asObjectOrEmpty, parseBody, parseJson } from "../../../core/oauth/json.ts"
 import { serverNowMs } from "../../../core/oauth/answers/headers.ts"
 import type { SigningKey, RequestFormat } from "../../../core/oauth/types.ts"
-import { formAsJson, formatHeaders } from "../../../core/oauth/request-format.ts"
+import {
+  formAsJson,
+  formatHeaders,
+  formatsFor,
+  mayRejectEncoding,
+} from "../../../core/oauth/request-format.ts"
 import { ProofSigner } from "../proofs.ts"
 import { sendSmallRequest } from "../../http/small-request.ts"
 
@@ -27,6 +32,8 @@ const BYTES_MAX = 3_145_728
 
 type Options = CustomFetchOptions<"POST", URLSearchParams> & {
   readonly format?: RequestFormat | undefined
+  /** Called with the server's original status. */
+  readonly onStatus?: (status: number) => void
 }
 
 /**
@@ -36,15 +43,14 @@ type Options = CustomFetchOptions<"POST", URLSearchParams> & {
  */
 export async function send(
   url: string,
-  { body: form, format, headers: extra, signal }: Options,
+  { body: form, format, headers: extra, onStatus, signal }: Options,
   onHeaders?: (headers: readonly [string, string][]) => void,
 ): Promise<Response> {
-  // Only requests to the token endpoint have a grant type.
-  const encoding = form.has("grant_type") ? format?.encoding : undefined
-  const content = encoding === "json" ? { json: formAsJson([...form]) } : { form }
-  const sent = formatHeaders(extra, { ...format, encoding })
+  const content = format?.encoding === "json" ? { json: formAsJson([...form]) } : { form }
+  const sent = formatHeaders(extra, format)
   const response = await sendSmallRequest(url, sent, signal, { ...content, bytesMax: BYTES_MAX })
   const { headers, status } = response
+  onStatus?.(status)
   onHeaders?.([...headers])
   const text = decodeResponseText(new Uint8Array(await response.arrayBuffer()))
   const meaning = meaningOfStatus(status)
@@ -89,6 +95,36 @@ export function createDpopSender(key: SigningKey): typeof send {
     // Try again, because the response contained the nonce and the time that the server wants. The
     // login's code is still unused (RFC 9449 §8).
     return error === "use_dpop_nonce" || error === "invalid_dpop_proof" ? attempt() : answer
+  }
+}
+
+/** Errors that show that the server has read the parameters. */
+const UNDERSTOOD: ReadonlySet<unknown> = new Set([
+  "invalid_scope",
+  "invalid_target",
+  "access_denied",
+])
+
+/** Returns a function that sends a login's requests in the provider's format. */
+export function createFormatSender(
+  sender: typeof send,
+  format: RequestFormat | undefined,
+): typeof send {
+  return async (url, options) => {
+    const [first, second] = formatsFor(
+      options.body.has("grant_type") ? "token" : "auxiliary",
+      format,
+    )
+    let status = 0
+    const answer = sender(url, { ...options, format: first, onStatus: (one) => (status = one) })
+    if (second === undefined) return answer
+    const { error } = await answer.then(peekJsonBody, (): JsonObject => ({}))
+    if (!mayRejectEncoding(status) || UNDERSTOOD.has(error)) return answer
+    const repeated = await sender(url, { ...options, format: second })
+    // If the server reads only forms, its first response has the real reason.
+    const isUnread =
+      repeated.status === 415 || (await peekJsonBody(repeated))["error"] === "invalid_request"
+    return isUnread && status !== 415 ? answer : repeated
   }
 }
 

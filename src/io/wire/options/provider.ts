@@ -65,15 +65,16 @@ export interface ProviderOptions {
    */
   readonly replayPolicy?: ReplayPolicyText | undefined
   /**
-   * How requests to the token endpoint are encoded. quorate 0.9.0 and older can't refresh a login
-   * that was made with `json` or with `headers`.
+   * How requests to the token endpoint are encoded. With `json`, the other endpoints get a form
+   * first, and JSON if they reject it. quorate 0.9.0 and older can't refresh a login that was made
+   * with `json` or with `headers`.
    *
    * @defaultValue what the login was made with, otherwise `form` (RFC 6749 §3.2)
    */
   readonly encoding?: "form" | "json" | undefined
   /**
-   * Fixed headers for the requests of logins, refreshes and revocations. They are replicated with
-   * the login, encrypted like its refresh token.
+   * Fixed headers for discovery, logins, refreshes and revocations. They never follow a redirect to
+   * another origin. They are replicated with the login, encrypted like its refresh token.
    *
    * @defaultValue those that the login was made with
    */

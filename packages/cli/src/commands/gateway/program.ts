@@ -116,11 +116,11 @@ export interface ProfileServer {
 /** Returns null if no server is set for this profile. */
 export async function serverOfProfile({ profile }: Context): Promise<ProfileServer | null> {
   const directory = openProfileDirectory(profile)
-  const { provider } = inspectProfile(directory, await openKey(directory))
+  const { format, provider } = inspectProfile(directory, await openKey(directory))
   if (provider === null) return null
   const { issuer, tokenEndpoint } = provider
   if (tokenEndpoint !== null || issuer === null) return { provider, tokenEndpoint }
-  const found = await discover(issuer).catch(() => null)
+  const found = await discover(issuer, { format }).catch(() => null)
   return { provider, tokenEndpoint: found?.tokenEndpoint ?? null }
 }
 

@@ -23,10 +23,10 @@ async function findings(context: Context): Promise<readonly Check[]> {
   if (directory === null) return checks
   const primary = await checkPrimary(directory)
   if (inspected === null) return [...checks, primary.check]
-  const { lifetimes, provider } = inspected
+  const { format, lifetimes, provider } = inspected
   const [programs, server, members] = await Promise.all([
     programStates(context.profile),
-    provider === null ? [] : checkServer(provider),
+    provider === null ? [] : checkServer(provider, format),
     primary.answers ? checkMembers(context) : [],
   ])
   return [
