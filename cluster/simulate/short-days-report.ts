@@ -4,6 +4,7 @@ import { once } from "node:events"
 import { Worker } from "node:worker_threads"
 
 import { list } from "./coverage.ts"
+import { excessOfPresentation, isBlocking } from "./days/grades.ts"
 import { type Branch, type Lived, type Search, searchShortDays } from "./days/short-days.ts"
 import { YOUNG_MB } from "./pool.ts"
 import { count, type Counts } from "./story/tally.ts"
@@ -14,20 +15,21 @@ export interface ShortDaysOptions {
   readonly print: (line: string) => void
 }
 
-/** Prints each failure, and the totals. @returns true if no day broke a rule. */
+/** Prints each finding, and the totals. @returns true if nothing blocks a release. */
 export async function reportShortDays(options: ShortDaysOptions): Promise<boolean> {
   const { print, searches, workers } = options
   const threads = Array.from({ length: workers }, () => new Thread())
   const totals: Counts = {}
   let [started, failures] = [0, 0]
+  const report = (finding: string): void => {
+    if (isBlocking(finding)) failures += 1
+    print(`${isBlocking(finding) ? "failed" : "noted"}: ${finding}`)
+  }
   const run = async (search: Search): Promise<void> => {
     const counts = await searchShortDays(search, {
       workers,
       live: (branch) => (threads[started++ % workers] as Thread).live(branch),
-      failed(violation) {
-        failures += 1
-        print(`failed: ${violation}`)
-      },
+      failed: report,
     })
     print(`${counts["days"] ?? 0} days after "${search.start.join(", ")}"`)
     for (const [name, sum] of Object.entries(counts)) count(totals, name, sum)
@@ -37,8 +39,10 @@ export async function reportShortDays(options: ShortDaysOptions): Promise<boolea
   } finally {
     await Promise.all(threads.map((thread) => thread.end()))
   }
+  const excess = excessOfPresentation(totals)
+  if (excess !== null) report(excess)
   print(`in all: ${list(totals)}`)
-  print(failures === 0 ? "no violation" : `${failures} days failed`)
+  print(failures === 0 ? "no violation" : `${failures} failures`)
   return failures === 0
 }
 

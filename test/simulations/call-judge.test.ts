@@ -121,6 +121,17 @@ test("an excuse allows only its own errors, and only in time", () => {
   expect(fails("TIMEOUT", 30_000)).toMatch(/^rule 4/)
 })
 
+test("a deadline that is missed by 15 s is a finding of progress, as is a wrong error", () => {
+  const { change, fails, gets } = apart()
+  expect(gets("first", 29_000)).toContain("[presentation]")
+  expect(gets("first", 30_000)).toContain("[progress]")
+
+  change({ withQuorum: [] })
+  expect(fails("TIMEOUT", 44_000)).toContain("[presentation]")
+  expect(fails("TIMEOUT", 45_000)).toContain("[progress]")
+  expect(fails("LOGIN_REQUIRED", 20_000)).toContain("[progress]")
+})
+
 test("only a cached token may be one that was replaced before the call", () => {
   const { gets, refresh } = apart()
   refresh("m0", "first", "second")

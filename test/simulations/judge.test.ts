@@ -18,7 +18,14 @@ test("the judge imports nothing", () => {
   expect(sourceOf("judge.ts")).not.toMatch(/\b(import|require)\b|\bfrom "/)
 })
 
-const DAY_JUDGES = ["call-judge", "status-judge", "obstacles", "excuses", "server-failures"]
+const DAY_JUDGES = [
+  "call-judge",
+  "status-judge",
+  "obstacles",
+  "excuses",
+  "grades",
+  "server-failures",
+]
 
 test.each(DAY_JUDGES)("%s.ts imports no code but that of the other judges", (name) => {
   const source = sourceOf(`../days/${name}.ts`)

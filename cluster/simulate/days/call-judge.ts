@@ -20,6 +20,7 @@ import {
   type Command,
   COMMAND_MS,
   type Deadlines,
+  ENDED,
   type Excuse,
   IN_DOUBT,
   LOGGED_OUT,
@@ -28,12 +29,15 @@ import {
   PROMPT_MS,
   TIMEOUT_MS,
 } from "./excuses.ts"
+import { overdue, progress, worstOf } from "./grades.ts"
 import { COMMIT_AFTER_OUTAGE_MS, type Facts, Obstacles } from "./obstacles.ts"
 
 /** Timers fire a little late, and a `Date` header has whole seconds. */
 const TOLERANCE_MS = 2_000
-/** The result of a request has been committed after this time. */
-const ATTEMPT_MS = 3_000
+/** After this time, a device that waits has read the committed result of a request. */
+const ATTEMPT_MS = 5_000
+/** The rate limit can't count a refresh that isn't committed, so this delay follows each one. */
+const UNCOUNTED_REFRESH_MS = 12_000
 const REQUESTS_PER_MINUTE_MAX = 12
 
 /** A stretch of time on one device, with every excuse that it had in it. */
@@ -69,6 +73,8 @@ interface Failure {
   readonly tookMs: number
   /** How long a backoff or an earlier request has delayed the call's first attempt. */
   readonly pausedMs: number
+  /** True if another device had yet to commit its logout when the call began. */
+  readonly awaitsLogout: boolean
 }
 
 export interface TokenCall extends Period {
@@ -93,6 +99,9 @@ export class CallJudge {
   /** For each removed device, the refresh tokens that were issued before its removal. */
   readonly #removed = new Map<string, ReadonlySet<string>>()
   readonly #revoked = new Set<string>()
+  /** The refresh tokens whose revocation was reported as unconfirmed. */
+  readonly #unconfirmed: string[] = []
+  readonly #served = new Set<string>()
 
   constructor(judge: Judge, facts: Facts) {
     this.#judge = judge
@@ -118,7 +127,9 @@ export class CallJudge {
 
   #noteAttempt(period: Period): void {
     const atMs = this.#facts.attemptAtMs()
-    if (atMs >= period.startMs) period.attemptAtMs ??= atMs
+    // A call reads the metadata ahead, even if its attempt must wait for a backoff.
+    const isAhead = atMs === period.startMs && this.#facts.serverFailure()?.metadata !== undefined
+    if (atMs >= period.startMs && !isAhead) period.attemptAtMs ??= atMs
   }
 
   /** Empty if the device is owed a token now. */
@@ -220,6 +231,7 @@ export class CallJudge {
     const isPaused =
       this.obstacles.isBackingOff || call.excuses.has(IN_DOUBT) || call.excuses.has(AFTER_RESEND)
     const hangsMs = Math.floor(this.obstacles.hangsForMs(device))
+    const awaitsLogout = this.obstacles.hasPendingLogoutElsewhere(device)
     return Object.assign(call, {
       failed: (code: string) => {
         const [tookMs, late] = [this.#end(call), this.#late(call)]
@@ -228,7 +240,10 @@ export class CallJudge {
           const pausedMs = isPaused
             ? (call.attemptAtMs ?? call.startMs + hangsMs) - call.startMs
             : 0
-          return this.#wrongError(call, wish, { code, pausedMs, tookMs }) ?? late
+          return worstOf([
+            this.#wrongError(call, wish, { awaitsLogout, code, pausedMs, tookMs }),
+            late,
+          ])
         }
       },
       served: (token: Served) => {
@@ -243,10 +258,16 @@ export class CallJudge {
         if (!isOld && this.excuses(device).length === 0) this.#histories.delete(device)
         // A login whose command has failed may still be committed.
         const isReplaced = isOld && ![working, this.#judge.working()].includes(refreshToken)
+        const mayBeBehind = isCached || this.obstacles.hasUninformedPeer(device)
+        // A forced call shares a refresh that is in flight.
+        const wasInFlight =
+          !this.#served.has(refreshToken) &&
+          call.startMs < this.#facts.issuedAtMs(refreshToken) + ATTEMPT_MS
+        this.#served.add(refreshToken)
         const flaw =
-          isReplaced && call.excuses.size === 0 && !isCached && !isUnmet
+          isReplaced && call.excuses.size === 0 && !mayBeBehind && !isUnmet
             ? `which ${working} had replaced`
-            : this.#flawOf(token, wish, isOld, call.excuses)
+            : this.#flawOf(token, wish, isOld && !wasInFlight, call.excuses)
         return flaw === null
           ? this.#late(call)
           : `rule 4: ${device} gets the token of ${refreshToken}, ${flaw}`
@@ -267,8 +288,9 @@ export class CallJudge {
     if (expiresAtMs > endMs + TOLERANCE_MS || expiresAtMs < endMs - 60_000)
       return `whose expiry is wrong by ${Math.round(expiresAtMs - endMs)} ms`
     const isHeld = [...excuses].some(({ holdsToken }) => holdsToken)
+    const isUncounted = excuses.has(NO_QUORUM) && nowMs < issuedAtMs + UNCOUNTED_REFRESH_MS
     if (isUnmet)
-      return isHeld || this.#requestsSince(nowMs - 90_000) >= 5
+      return isHeld || isUncounted || this.#requestsSince(nowMs - 90_000) >= 5
         ? null
         : "although no rate limit applies"
     if (refreshToken === wish.rejected) return "which it has rejected"
@@ -280,7 +302,7 @@ export class CallJudge {
   #wrongError(
     call: Period,
     { failFast = false, timeoutMs = TIMEOUT_MS }: Wish,
-    { code, pausedMs, tookMs }: Failure,
+    { awaitsLogout, code, pausedMs, tookMs }: Failure,
   ): string | null {
     const excuses = call.excuses.has(LOGGED_OUT) ? [LOGGED_OUT] : [...call.excuses]
     const allowed = excuses.map(({ getToken, isTransient }): Deadlines => {
@@ -290,6 +312,8 @@ export class CallJudge {
     const isEarly = !failFast && tookMs < PROMPT_MS && excuses.every((one) => one.isTransient)
     // An attempt that is due within the timeout may succeed, so it is worth the wait.
     if (pausedMs > timeoutMs - ATTEMPT_MS) allowed.push({ TIMEOUT: TIMEOUT_MS })
+    if (awaitsLogout && !call.excuses.has(LOGGED_OUT) && call.excuses.has(ENDED))
+      allowed.push({ LOGIN_REQUIRED: TIMEOUT_MS })
     const spentMs = code === "TIMEOUT" || pausedMs > tookMs ? tookMs : tookMs - pausedMs
     // No rejection can be reported before its response has arrived.
     const slowMs =
@@ -297,13 +321,16 @@ export class CallJudge {
         ? (this.#facts.serverFailure()?.route?.slowMs ?? 0)
         : 0
     // The deadlines are those of a call with the default timeout.
-    if (allows(allowed, code, spentMs - slowMs - (timeoutMs - TIMEOUT_MS)) && !isEarly) return null
-    return `rule 4: ${call.device} gets ${code} after ${tookMs} ms, while ${namesOf(excuses)}`
+    const lateMs = overdueMs(allowed, code, spentMs - slowMs - (timeoutMs - TIMEOUT_MS))
+    const finding = `rule 4: ${call.device} gets ${code} after ${tookMs} ms, while ${namesOf(excuses)}`
+    if (isEarly) return progress(finding)
+    return lateMs > TOLERANCE_MS ? overdue(lateMs, finding) : null
   }
 
   #late({ device, excusedAtMs }: Period): string | null {
     const waitedMs = Math.round(this.#facts.nowMs() - excusedAtMs)
-    return waitedMs > PROMPT_MS ? `rule 4: ${device} waits ${waitedMs} ms with no excuse` : null
+    if (waitedMs <= PROMPT_MS) return null
+    return overdue(waitedMs - PROMPT_MS, `rule 4: ${device} waits ${waitedMs} ms with no excuse`)
   }
 
   /** Rule 4, for a program that only reads a file. It has run for longer than a caller may wait. */
@@ -316,7 +343,7 @@ export class CallJudge {
     if (excuses.size > 0 && facts.nowMs() < excusedAtMs + 60_000 + PROMPT_MS) return null
     if (refreshToken !== null && facts.nowMs() < facts.issuedAtMs(refreshToken) + facts.lifetimeMs)
       return null
-    return `rule 4: the token file of ${device} has no valid token`
+    return progress(`rule 4: the token file of ${device} has no valid token`)
   }
 
   // -- commands ---------------------------------------------------------------------------------
@@ -335,9 +362,13 @@ export class CallJudge {
     return (code) => {
       const tookMs = this.#end(call)
       const allowed = [expected, ...[...call.excuses].map((one) => one.commands?.[command] ?? {})]
-      if (code === null ? tookMs <= COMMAND_MS : allows(allowed, code, tookMs)) return null
+      const lateMs = code === null ? tookMs - COMMAND_MS : overdueMs(allowed, code, tookMs)
+      if (lateMs <= (code === null ? 0 : TOLERANCE_MS)) return null
       const end = `${code ?? "success"} after ${tookMs} ms`
-      return `rule 5: ${command} on ${device} ends with ${end}, while ${namesOf(call.excuses)}`
+      return overdue(
+        lateMs,
+        `rule 5: ${command} on ${device} ends with ${end}, while ${namesOf(call.excuses)}`,
+      )
     }
   }
 
@@ -357,15 +388,19 @@ export class CallJudge {
     const failure = this.#facts.serverFailure()
     // Without a quorum, or while another device has the newest token, it can only name its own.
     const isInformed = this.excuses(device).every((excuse) => excuse === failure)
-    const newest = isInformed && !mayMissToken ? this.#judge.working() : null
+    const working = this.#judge.working()
+    const newest = isInformed && !mayMissToken ? working : null
     const succeeded = this.obstacles.logoutRequested(device)
     return (isRevoked) => {
       succeeded()
+      // The result also speaks for the earlier revocations that are still pending.
+      const isPending = this.#unconfirmed.some((token) => !this.#revoked.has(token))
+      if (isRevoked === false && working !== null) this.#unconfirmed.push(working)
       if (isRevoked === null || newest === null) return null
-      if (isRevoked ? this.#revoked.has(newest) : failure !== null) return null
+      if (isRevoked ? this.#revoked.has(newest) : failure !== null || isPending) return null
       return isRevoked
         ? `rule 5: ${device} confirms a revocation, but the server hasn't taken ${newest}`
-        : `rule 5: ${device} doesn't confirm a revocation, although the server works`
+        : progress(`rule 5: ${device} doesn't confirm a revocation, although the server works`)
     }
   }
 
@@ -375,6 +410,7 @@ export class CallJudge {
   }
 }
 
-function allows(allowed: readonly Deadlines[], code: string, tookMs: number): boolean {
-  return allowed.some((deadlines) => tookMs <= (deadlines[code] ?? -Infinity) + TOLERANCE_MS)
+/** How long after its last deadline the error has come. Infinity if nothing allows it. */
+function overdueMs(allowed: readonly Deadlines[], code: string, tookMs: number): number {
+  return tookMs - Math.max(...allowed.map((deadlines) => deadlines[code] ?? -Infinity))
 }

@@ -9,6 +9,7 @@ import { WORLD_EPOCH_MS } from "../world/request.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import type { Period } from "./call-judge.ts"
 import { PROMPT_MS } from "./excuses.ts"
+import { gradeByDuration, LOOK_MS, progress } from "./grades.ts"
 import { mainReasonOf } from "./main-reason.ts"
 import { type OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
 import type { ServerFailure } from "./server-failures.ts"
@@ -50,7 +51,7 @@ export async function call(
     const { epoch, generation } = day.screenOf(device).status
     const isOver =
       atFailure.stage === "relogin" && (epoch > before.epoch || generation > before.generation)
-    day.report(statuses.failed(name, isOver ? atFailure : day.screenOf(device).banner, result))
+    day.judgeBanner(device, (banner) => statuses.failed(name, isOver ? atFailure : banner, result))
     const { cause } = day.screenOf(device).banner
     if ((cause === "logged_out" || cause === "removed") && day.tokenFileOf(device)?.content)
       day.report(`rule 4: the token file of ${name} outlasts the login`)
@@ -63,10 +64,10 @@ export async function call(
   await home.runFor(MOMENT_MS)
   const { accessToken: announced = accessToken, banner, status } = day.screenOf(device)
   if (day.judge.working() !== refreshToken) return result
-  day.report(statuses.served(name, banner))
+  day.judgeBanner(device, (shown) => statuses.served(name, shown))
   const file = day.tokenFileOf(device)
   if (file !== undefined && file.content !== refreshToken && expiresAtMs > home.nowMs + MINUTE_MS)
-    day.report(`rule 4: the token file of ${name} lacks the token that callers get`)
+    day.report(progress(`rule 4: the token file of ${name} lacks the token that callers get`))
   const { code } = describeStage(status).advice ?? {}
   const isShownFirst = code === "fix-storage" || code === "remove-replaced"
   const missing = day.versions.missingScope(name, refreshToken)
@@ -74,12 +75,13 @@ export async function call(
     status.missingScope !== missing ||
     (banner.isSilent && !isShownFirst && (code === "grant-scope") !== (missing !== undefined))
   )
-    day.report(`rule 7: ${name} is wrong about the scope that its login lacks`)
+    day.report(progress(`rule 7: ${name} is wrong about the scope that its login lacks`))
   const isShown =
     announced === accessToken &&
     status.generation === result.generation &&
     Math.abs((status.expiresAt ?? 0) - expiresAt) < 2 * MOMENT_MS
-  if (!isShown) day.report(`rule 7: the events of ${name} don't show the token that callers get`)
+  if (!isShown)
+    day.report(progress(`rule 7: the events of ${name} don't show the token that callers get`))
   return result
 }
 
@@ -89,11 +91,12 @@ function watchWait(day: OrdinaryDay, device: Device, wait: Period): () => void {
   const screen = day.screenOf(device)
   const isNew = screen.status.stage === "ready" && screen.status.cause === null
   statuses.busy(device.name)
+  const graded = gradeByDuration()
   // The extra millisecond lets the events of the same moment come first.
   const later = (): (() => void) =>
-    home.world.scheduler.schedule(home.nowMs + MOMENT_MS + 1, () => {
+    home.world.scheduler.schedule(home.nowMs + LOOK_MS + 1, () => {
       calls.update()
-      day.report(statuses.waiting(wait, screen.banner, isNew))
+      day.report(graded(statuses.waiting(wait, screen.banner, isNew)))
       day.report(statuses.predicts(wait, screen.banner, provider.attemptAtMs))
       cancel = later()
     })
@@ -189,7 +192,7 @@ export async function work(day: OrdinaryDay, device: Device): Promise<void> {
     const token = await call(day, device)
     const { excusedAtMs, excuses } = day.calls.historyOf(device.name)
     if (token?.source !== "cache" && (excuses.size === 0 || excusedAtMs < startMs))
-      day.report(`rule 4: the token of ${device.name} has expired while it was in use`)
+      day.report(progress(`rule 4: the token of ${device.name} has expired while it was in use`))
   }
 }
 

@@ -13,6 +13,7 @@ import {
   LOGGED_OUT,
   PROMPT_MS,
 } from "./excuses.ts"
+import { progress } from "./grades.ts"
 import type { OrdinaryDay } from "./ordinary-day.ts"
 import type { ServerFailure } from "./server-failures.ts"
 
@@ -154,7 +155,7 @@ export async function revokeDuring(
     day.report(`rule 7: ${device.name} doesn't report that its revocation has failed`)
   await day.home.runFor(REVOCATION_RETRY_MS)
   if (server.isCurrent(newest) || isPending())
-    day.report(`rule 5: ${device.name} doesn't repeat a failed revocation`)
+    day.report(progress(`rule 5: ${device.name} doesn't repeat a failed revocation`))
 }
 
 /** The user accepts no risk. `meanwhile` happens while the preview is on the screen. */
@@ -167,7 +168,7 @@ export async function takeOverIfSafe(
   const isWell = day.excuses(device).length === 0
   const { value } = await give(day, device, "takeOver", () => session.takeOver({ preview: true }))
   if (isWell && value?.type === "hopeless")
-    day.report(`rule 5: ${device.name} calls a login that works hopeless`)
+    day.report(progress(`rule 5: ${device.name} calls a login that works hopeless`))
   if (value?.type !== "safe") return
   const previewMs = day.home.nowMs
   await meanwhile?.()

@@ -3,6 +3,7 @@
 import { StorageError } from "../../../src/core/ports/witness-storage.ts"
 import type { Device } from "../availability/device.ts"
 import { needNewToken, needToken } from "./callers.ts"
+import { progress } from "./grades.ts"
 import { type OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
 import type { ServerFailure } from "./server-failures.ts"
 
@@ -19,14 +20,15 @@ export async function quitAndStop(day: OrdinaryDay, device: Device): Promise<voi
   await day.pause()
   const hasQuorum = around.quitAtMs(device) !== null && around.hasStorage
   if (isWell && hasQuorum && device.isUp)
-    day.report(`rule 5: ${device.name} owes nothing, but leaves a committer behind`)
+    day.report(progress(`rule 5: ${device.name} owes nothing, but leaves a committer behind`))
   // The committer starts only when the refresh worker has its response.
   if (device.isUp && !device.member.carrying) {
     day.count("committers stopped")
     const isIdle = hasQuorum && home.nowMs > day.provider.attemptAtMs + PAUSE_MS
     device.askCommitterToEnd()
     await home.runFor(isIdle ? END_MS.idle : END_MS.most)
-    if (device.isUp) day.report(`rule 5: the committer of ${device.name} doesn't end when told to`)
+    if (device.isUp)
+      day.report(progress(`rule 5: the committer of ${device.name} doesn't end when told to`))
   }
   around.losePowerNow(device)
 }

@@ -3,6 +3,7 @@
 import type { Device } from "../availability/device.ts"
 import { codeOf, needToken, works } from "./callers.ts"
 import { PROMPT_MS } from "./excuses.ts"
+import { progress } from "./grades.ts"
 import { type OrdinaryDay, PAUSE_MS } from "./ordinary-day.ts"
 import { Screen } from "./screen.ts"
 import { flawOf } from "./status-judge.ts"
@@ -28,7 +29,7 @@ export async function hostGuest(day: OrdinaryDay, host: Device): Promise<void> {
         .then((token) => (works(day, token) ? "a token" : "a rejected token"), codeOf)
     await home.runFor(PAUSE_MS)
     const invited = await ask()
-    if (invited !== "a token") return `rule 4: a read-only device gets ${invited}`
+    if (invited !== "a token") return progress(`rule 4: a read-only device gets ${invited}`)
     // It then hears of its removal only from the host, and its own log still lists it.
     guest.losePower()
     await home.finish(host.application.session.removeMember(guest.member.id))

@@ -5,6 +5,7 @@ import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Device } from "../availability/device.ts"
 import { needToken } from "./callers.ts"
 import { give, logIn } from "./commands.ts"
+import { progress } from "./grades.ts"
 import type { OrdinaryDay } from "./ordinary-day.ts"
 import type { Version } from "./versions.ts"
 
@@ -45,13 +46,15 @@ export async function reinstall(day: OrdinaryDay, old: Device, inviter: Device):
   }
   const { code, members = [] } = describeStage(day.screenOf(device).status).advice ?? {}
   if (code !== "remove-replaced" || members.join() !== old.member.id)
-    return day.report(`rule 7: ${device.name} advises ${code}, and not to remove ${old.name}`)
+    return day.report(
+      progress(`rule 7: ${device.name} advises ${code}, and not to remove ${old.name}`),
+    )
   await give(day, device, "removeMember", () =>
     device.application.session.removeMember(old.member.id),
   )
   await home.runFor(SETUP_MS)
   if (whenAlone(day.screenOf(device).status, {}).getsTokens !== around.hasStorage)
-    day.report(`rule 8: after its setup, ${device.name} is wrong about working alone`)
+    day.report(progress(`rule 8: after its setup, ${device.name} is wrong about working alone`))
   await around.move(device, old.place === "home" ? "home" : "away")
   await needToken(day, device)
 }

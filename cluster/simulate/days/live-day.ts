@@ -14,7 +14,7 @@ const SETTING =
   /^(seed \d+|three computers|no storage|fast storage|one grant|revokes previous|revokes families)$/
 
 export interface Verdict {
-  /** The broken rule, with the command that repeats it. Null if there is none. */
+  /** The worst finding (`grades.ts`), with the command that repeats it. Null if there is none. */
   readonly violation: string | null
   readonly counts: Readonly<Counts>
 }

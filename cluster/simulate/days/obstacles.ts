@@ -292,6 +292,29 @@ export class Obstacles {
     return request !== null && request.device !== device && this.#isInDoubt(request)
   }
 
+  hasPendingLogoutElsewhere(device: string): boolean {
+    return this.#logouts.some((logout) => logout.device !== device && !logout.knownOn.has(device))
+  }
+
+  /** True if a peer may still take itself for the leader, because it has missed the last refresh. */
+  hasUninformedPeer(device: string): boolean {
+    const [facts, sender] = [this.#facts, this.#request?.device ?? device]
+    const peers = facts.devices().filter((one) => one !== device && facts.areConnected(device, one))
+    return sender !== device && peers.some((peer) => !facts.areConnected(peer, sender))
+  }
+
+  /** A holder that is apart and waits for a slow response can't be told from an absent one. */
+  seesSilentHolder(device: string): boolean {
+    const request = this.#request
+    if (request?.failure?.route?.slowMs === undefined || request.isCommitted) return false
+    return !this.#facts.areConnected(device, request.device)
+  }
+
+  /** After that, only a device without the time still waits, and the judge can't tell how long. */
+  get mayEarlierRequestArrive(): boolean {
+    return this.#facts.nowMs() < (this.#request?.atMs ?? -Infinity) + FAILED_REQUEST_MS
+  }
+
   /** What the device still has to tell the others. */
   debtsOf(device: string): readonly boolean[] {
     const request = this.#request

@@ -9,6 +9,7 @@ import type { Household } from "../availability/household.ts"
 import { codeOf, needNewToken, needToken, works } from "./callers.ts"
 import { logIn, TAKEOVER_MS } from "./commands.ts"
 import { HOLDER_AWAY, NO_QUORUM } from "./excuses.ts"
+import { progress } from "./grades.ts"
 import { restartAs } from "./installations.ts"
 import type { OrdinaryDay } from "./ordinary-day.ts"
 
@@ -70,7 +71,7 @@ export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): 
     day.calls.obstacles.seesAbandonedRefresh(device.name) &&
     !day.screenOf(device).banner.offers.includes("take-over")
   )
-    day.report(`rule 7: ${device.name} offers no takeover of an abandoned refresh`)
+    day.report(progress(`rule 7: ${device.name} offers no takeover of an abandoned refresh`))
   const first = offers()
     .filter(({ warning }) => warning !== undefined)
     .at(at)
@@ -84,7 +85,7 @@ export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): 
       taken.push(`${next.type} ${code}`.trim())
       if (await getsToken(day, device)) return null
     }
-    return `rule 8: ${device.name} still has no token after ${taken.join(" and ")}`
+    return progress(`rule 8: ${device.name} still has no token after ${taken.join(" and ")}`)
   })
 }
 
@@ -159,7 +160,7 @@ export async function handOver(day: OrdinaryDay, device: Device): Promise<void> 
   const successor = around.devices.findLast(({ member }) => successors.includes(member.id))
   if (successor === undefined) {
     const isWrong = around.hasStorage && day.calls.isCalm(device.name)
-    return day.report(isWrong ? `rule 8: ${device.name} names no successor` : null)
+    return day.report(isWrong ? progress(`rule 8: ${device.name} names no successor`) : null)
   }
   await around.shutDown(device)
   await around.switchOn(successor)
@@ -183,7 +184,9 @@ export async function travel(day: OrdinaryDay, device: Device): Promise<void> {
   if (!(await isInformed(day, device))) return
   if (!whenAlone(day.screenOf(device).status, {}).getsTokens) {
     const isWrong = day.around.hasStorage && day.calls.isCalm(device.name)
-    return day.report(isWrong ? `rule 8: ${device.name} denies that it works alone` : null)
+    return day.report(
+      isWrong ? progress(`rule 8: ${device.name} denies that it works alone`) : null,
+    )
   }
   await day.around.move(device, "away")
   await relyOn(day, device, "said that it works alone")
@@ -196,5 +199,5 @@ async function relyOn(day: OrdinaryDay, device: Device, prediction: string): Pro
   if (day.excuses(device).some((excuse) => excuse !== NO_QUORUM)) return
   day.count("predictions tested")
   if ((await needNewToken(day, device)) === null)
-    day.report(`rule 8: ${device.name} ${prediction}, but gets no token`)
+    day.report(progress(`rule 8: ${device.name} ${prediction}, but gets no token`))
 }

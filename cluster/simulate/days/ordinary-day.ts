@@ -13,10 +13,18 @@ import { refreshTokenOf, type ServerHabits } from "../world/server.ts"
 import { IGNORE_ALL, watchWithBoth, type WorldWatch } from "../world/watch.ts"
 import { CallJudge } from "./call-judge.ts"
 import { type Excuse, namesOf } from "./excuses.ts"
+import {
+  gradeByDuration,
+  isBlocking,
+  LOOK_MS,
+  PRESENTATION_DAYS,
+  progress,
+  worstOf,
+} from "./grades.ts"
 import type { Facts } from "./obstacles.ts"
 import { Provider } from "./provider.ts"
 import { Screen } from "./screen.ts"
-import { StatusJudge } from "./status-judge.ts"
+import { type Banner, StatusJudge } from "./status-judge.ts"
 import { Surroundings } from "./surroundings.ts"
 import { TokenFile } from "./token-file.ts"
 import { Versions } from "./versions.ts"
@@ -54,7 +62,7 @@ export class OrdinaryDay {
   readonly #hearing: Hearing
   readonly #screens = new Map<Device, Screen>()
   readonly #tokenFiles = new Map<Device, TokenFile>()
-  /** The first broken rule or null, once the day is over. */
+  /** The worst finding or null, once the day is over. */
   #verdict: string | null | undefined
 
   private constructor(home: Household, hearing: Hearing, provider: Provider, versions: Versions) {
@@ -144,7 +152,7 @@ export class OrdinaryDay {
     this.statuses.busy(name)
     const screen = new Screen(device.application.session, (banner) => {
       this.note?.(`${name} shows ${banner.stage} (${banner.cause}) ${banner.offers.join()}`)
-      this.report(this.statuses.shown(name, banner))
+      this.judgeBanner(device, (shown) => this.statuses.shown(name, shown), banner)
     })
     this.#screens.set(device, screen)
     this.#tokenFiles.get(device)?.keep(device)
@@ -179,14 +187,32 @@ export class OrdinaryDay {
   async pause(): Promise<void> {
     await this.home.runFor(PAUSE_MS)
     for (const device of this.around.devices.filter(({ isOn }) => isOn)) {
-      this.report(this.statuses.shown(device.name, this.screenOf(device).banner))
+      this.judgeBanner(device, (banner) => this.statuses.shown(device.name, banner))
       const file = this.#tokenFiles.get(device)
       if (file !== undefined) this.report(this.calls.fileHolds(device.name, file.content))
       // A removed member has stopped, and follows its cluster no more.
       if (!this.around.isMember(device)) continue
       const missed = await this.screenOf(device).missedChange(device, this.home)
-      this.report(missed && `rule 7: no event on ${device.name} shows the new ${missed}`)
+      this.report(missed && progress(`rule 7: no event on ${device.name} shows the new ${missed}`))
     }
+  }
+
+  /** Applies a rule to the device's banner, and again each second for as long as it is broken. */
+  judgeBanner(
+    device: Device,
+    rule: (banner: Banner) => string | null,
+    first: Banner = this.screenOf(device).banner,
+  ): void {
+    const graded = gradeByDuration()
+    const look = (banner: Banner): void => {
+      const finding = graded(rule(banner))
+      this.report(finding)
+      if (finding === null || isBlocking(finding)) return
+      this.home.world.scheduler.schedule(this.home.nowMs + LOOK_MS, () => {
+        if (device.isOn) look(this.screenOf(device).banner)
+      })
+    }
+    look(first)
   }
 
   report(wrong: string | null): void {
@@ -206,20 +232,26 @@ export class OrdinaryDay {
   async endWith(act: () => Promise<string | null>): Promise<void> {
     this.#verdict = this.violation
     const wrong = await act()
-    this.#verdict ??= wrong && `the judge's ${wrong}`
+    this.#verdict = worstOf([this.#verdict, wrong && `the judge's ${wrong}`])
   }
 
+  /** A day goes on after a finding of presentation, which could otherwise hide a worse one. */
   get isOver(): boolean {
-    return this.#verdict !== undefined || this.violation !== null
+    return this.#verdict !== undefined || this.#hearing.violations.some(isBlocking)
   }
 
-  /** The first broken rule, or null. */
+  /** The worst finding, which may be one of presentation. Null if there is none. */
   get violation(): string | null {
-    return this.#verdict === undefined ? (this.#hearing.violations[0] ?? null) : this.#verdict
+    return this.#verdict === undefined ? worstOf(this.#hearing.violations) : this.#verdict
   }
 
   get counts(): Readonly<Counts> {
-    return { ...this.#counts, "storage writes": this.home.world.storage?.counts.writes ?? 0 }
+    const { violation } = this
+    return {
+      ...this.#counts,
+      ...(violation !== null && !isBlocking(violation) && { [PRESENTATION_DAYS]: 1 }),
+      "storage writes": this.home.world.storage?.counts.writes ?? 0,
+    }
   }
 
   /** What the story, the server, the judge and each application can see, without any numbering. */

@@ -8,6 +8,7 @@
 
 import { count, type Counts } from "../story/tally.ts"
 import { ACTS, EVENTS } from "./day-steps.ts"
+import { isBlocking } from "./grades.ts"
 import { type Day, DayInProgress, type Verdict } from "./live-day.ts"
 
 export interface Search {
@@ -121,7 +122,7 @@ export async function liveBranch({ choices, seen, start }: Branch): Promise<read
       choice = open.shift() ?? []
       for (const step of choice) await begun.take(step)
       begun.day.count("days")
-    } while (open.length > 0 && situationNow() === before)
+    } while (open.length > 0 && situationNow() === before && begun.day.violation === null)
     const situation = situationNow()
     if (situation !== null && !known.has(situation) && known.add(situation)) await begun.end()
     lived.push({ ...begun.verdict, words: [...start, ...choice], situation })
@@ -134,7 +135,7 @@ export interface SearchOptions {
   readonly live: (branch: Branch) => Promise<readonly Lived[]>
   /** How many branches may run at once. */
   readonly workers: number
-  /** Called with each broken rule. No day goes on after one. */
+  /** Called with the worst finding of each day. No day goes on after one that blocks. */
   readonly failed: (violation: string) => void
 }
 
@@ -155,7 +156,8 @@ export async function searchShortDays(
       for (const { counts, situation, violation, words } of results[at] ?? []) {
         for (const [name, sum] of Object.entries(counts)) count(totals, name, sum)
         if (violation !== null) failed(violation)
-        if (violation !== null || situation === null || seen.has(situation)) continue
+        if (violation !== null && isBlocking(violation)) continue
+        if (situation === null || seen.has(situation)) continue
         seen.add(situation)
         if (length + 1 < depth) open.push({ words, length: length + 1 })
       }

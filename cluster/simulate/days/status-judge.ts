@@ -11,7 +11,8 @@
  */
 
 import type { CallJudge, Period } from "./call-judge.ts"
-import { type Excuse, LOGGED_OUT, namesOf, PROMPT_MS } from "./excuses.ts"
+import { AFTER_RESEND, type Excuse, LOGGED_OUT, namesOf, PROMPT_MS } from "./excuses.ts"
+import { overdue, presentation, progress } from "./grades.ts"
 import type { Facts } from "./obstacles.ts"
 
 /** A wait is silent for at least this long, and asks for nothing for at least that long. */
@@ -131,17 +132,20 @@ export class StatusJudge {
     if (waitedMs < PATIENT_MS || excusedAtMs < nowMs) return null
     if (waitedMs < PROMPT_MS) return banner.isSilent ? wrong(device, banner, when) : null
     // Once nothing blocks the refresh any more, it is true that the token is on its way.
+    const { mayEarlierRequestArrive } = this.#calls.obstacles
     const isBlocked = this.#calls
       .excuses(device)
+      .filter((excuse) => excuse !== AFTER_RESEND || mayEarlierRequestArrive)
       .some((excuse) => "TIMEOUT" in excuse.getToken && excuse !== this.#unknownFailure(call))
     if (!isBlocked && !banner.isSilent && UNDER_WAY.test(banner.cause ?? "")) return null
-    const isTrue = this.#isTrue(banner, excuses)
+    const isTrue = this.#isTrue(device, banner, excuses)
     if (banner.isSilent || !banner.explains || !isTrue) return wrong(device, banner, when)
     const needsAction = !ONLY_TIME_HELPS.test(banner.cause ?? "")
     return banner.asks || !needsAction ? null : wrong(device, banner, `with no action ${when}`)
   }
 
-  #isTrue({ cause }: Banner, excuses: readonly Excuse[]): boolean {
+  #isTrue(device: string, { cause }: Banner, excuses: readonly Excuse[]): boolean {
+    if (cause === "holder_away" && this.#calls.obstacles.seesSilentHolder(device)) return true
     const isExcused = excuses.some(({ causes }) => causes.test(cause ?? ""))
     return isExcused || this.#calls.obstacles.isResendCause(cause)
   }
@@ -176,7 +180,10 @@ export class StatusJudge {
     if (hasCome && this.#calls.obstacles.wasSentElsewhere(device, made.atMs)) return null
     const errorMs = Math.round(hasCome ? attemptAtMs - made.forMs : Math.max(nowMs - made.forMs, 0))
     if (Math.abs(errorMs) <= PROMPT_MS) return null
-    return `rule 8: the next attempt of ${device} is ${errorMs} ms from its predicted time`
+    return overdue(
+      Math.abs(errorMs) - PROMPT_MS,
+      `rule 8: the next attempt of ${device} is ${errorMs} ms from its predicted time`,
+    )
   }
 
   /** Called a moment after a call has failed. */
@@ -185,7 +192,7 @@ export class StatusJudge {
     const isTold = needsUser ? banner.stage === "relogin" : code !== "CLIENT_REFUSED" || banner.asks
     const { excuses } = this.#calls.historyOf(device)
     const cause = banner.cause ?? ""
-    const isTrue = UNDER_WAY.test(cause) || this.#isTrue(banner, [...excuses])
+    const isTrue = UNDER_WAY.test(cause) || this.#isTrue(device, banner, [...excuses])
     return isTold && (isTrue || !banner.asks)
       ? null
       : wrong(device, banner, `after a call has failed with ${code}`)
@@ -202,7 +209,7 @@ export class StatusJudge {
     const excuses = this.#calls.excuses(device)
     if (excuses.some(({ getToken }) => "LOGIN_REQUIRED" in getToken)) return null
     if (excuses.some(({ causes }) => SUGGEST_LOGIN.some((one) => causes.test(one)))) return null
-    return `rule 7: ${device} asks for a login, while ${namesOf(excuses)}`
+    return progress(`rule 7: ${device} asks for a login, while ${namesOf(excuses)}`)
   }
 }
 
@@ -215,7 +222,8 @@ export function flawOf({ offers, text, warnsOf }: Banner): string | null {
   return risky === undefined ? null : `${risky} without a warning`
 }
 
+/** The caller looks again each second, and raises the grade if the banner stays wrong. */
 function wrong(device: string, { asks, cause, isSilent, stage }: Banner, when: string): string {
   const form = asks ? "a request" : isSilent ? "nothing" : "a banner"
-  return `rule 7: ${device} shows ${form} (${stage}, ${cause}) ${when}`
+  return presentation(`rule 7: ${device} shows ${form} (${stage}, ${cause}) ${when}`)
 }

@@ -4,6 +4,7 @@ import { StorageError } from "../../../src/core/ports/witness-storage.ts"
 import type { Device } from "../availability/device.ts"
 import { needToken } from "./callers.ts"
 import { logIn } from "./commands.ts"
+import { progress } from "./grades.ts"
 import { type OrdinaryDay, STORAGE_CALL_MS, type StorageSpeed } from "./ordinary-day.ts"
 
 /** Commands may end only a few of the storage's pauses in this time. */
@@ -38,7 +39,7 @@ export async function bootBeforeNetwork(day: OrdinaryDay, device: Device): Promi
   })
   const token = await needToken(day, device)
   if (token === null && isOwed && day.excuses(device).length === 0)
-    day.report(`rule 4: ${device.name} gets no token, because its network came up late`)
+    day.report(progress(`rule 4: ${device.name} gets no token, because its network came up late`))
 }
 
 export function setStorageSpeed({ home }: OrdinaryDay, speed: StorageSpeed): void {

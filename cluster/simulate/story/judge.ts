@@ -201,7 +201,7 @@ export class Judge {
     if (!this.hasLogin(device)) return null
     const isNew = refreshToken !== null && !this.#old.has(refreshToken)
     if (isNew && this.#grantOf(refreshToken) === this.#inUse) return null
-    return `rule 2: ${device} gets no new token, although ${this.working()} works`
+    return `rule 2: ${device} gets no new token, although ${this.working()} works [progress]`
   }
 
   /** The response may have reached the other devices before the fault. */
