@@ -1,5 +1,5 @@
 /**
- * Decides the tier of each test, from its folder and its tags (CONTRIBUTING.md). Each tier also
+ * Decides the tier of each test, from its folder and its tags (docs/internals/testing.md). Each tier also
  * runs those before it: `quick` is `npm test`, `gate` is `.ci/run`, and `full` is
  * `npm run test:full`.
  */

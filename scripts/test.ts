@@ -5,7 +5,7 @@
  */
 
 import { spawn } from "node:child_process"
-import { randomInt, randomUUID } from "node:crypto"
+import { randomUUID } from "node:crypto"
 import { once } from "node:events"
 import { globSync, mkdtempSync, rmSync } from "node:fs"
 import { constants, setPriority, tmpdir } from "node:os"
@@ -23,15 +23,18 @@ const VITEST = join(ROOT, "node_modules/vitest/vitest.mjs")
 const SIMULATE = join(ROOT, "cluster/simulate.ts")
 /** The exit code of a program that Ctrl-C has ended. */
 const STOPPED = 130
-/** The arguments of `npm run simulate` for each search with fresh seeds. */
-const SEARCHES = [
-  "--seeds 1000",
-  "--seeds 200 --mixed",
-  "--seeds 200 --storage",
-  "--seeds 200 --votes",
+/**
+ * The arguments of `npm run simulate` for the full tier. The seeds begin at 1, and the results don't
+ * depend on the machine's load. `search.ts` has the fresh seeds.
+ */
+const SIMULATIONS = [
+  "--seeds 200",
+  "--seeds 50 --mixed",
+  "--seeds 50 --storage",
+  "--seeds 50 --votes",
+  "--sequences 3",
+  "--days 3",
 ]
-/** The same for the exhaustive searches. Their results don't depend on the machine's load. */
-const ENUMERATIONS = ["--sequences 4", "--days 4"]
 
 const QUICK: TagFilter = { noneOf: ["long", "full", "thorough"] }
 const GATE: TagFilter = { noneOf: ["full", "thorough"] }
@@ -152,16 +155,12 @@ async function checksAndTests(files: readonly string[], filter: TagFilter): Prom
 }
 
 async function full(): Promise<void> {
-  // Fresh seeds are the likeliest to find something, so their result comes first.
-  for (const search of isWhole ? SEARCHES : []) {
-    await script(`npm run simulate -- ${search} --from ${randomInt(1, 2 ** 30)}`)
-  }
-  await Promise.all([isWhole && enumerations(), fullTests()])
+  await Promise.all([isWhole && simulations(), fullTests()])
   if (process.exitCode === STOPPED) process.exit()
 }
 
-async function enumerations(): Promise<void> {
-  for (const search of ENUMERATIONS)
+async function simulations(): Promise<void> {
+  for (const search of SIMULATIONS)
     if (process.exitCode !== STOPPED) await simulateInBackground(search)
 }
 

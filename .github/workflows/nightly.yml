@@ -1,4 +1,4 @@
-# All tests, with outside programs, all releases and fresh seeds. It must pass before a release.
+# All tests, with outside programs and all releases, and the search with fresh seeds.
 name: nightly
 on: { schedule: [{ cron: "23 2 * * *" }], workflow_dispatch: {} }
 permissions: { contents: read }
@@ -19,3 +19,15 @@ jobs:
       # A missing program fails the run, instead of skipping its tests.
       - run: npm run test:full
         env: { QUORATE_DESKTOP: required }
+
+  search:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-node@v6
+        with: { node-version: 24 }
+      - run: npm ci
+      # A repeated run keeps its ID, and so its seeds.
+      - run: npm run search -- --label "$GITHUB_RUN_ID"

@@ -1,4 +1,4 @@
-// The generated days of the gate. `npm run test:full` tries four steps.
+// The generated days of the gate. `npm run test:full` tries three steps.
 
 import { expect, test } from "vitest"
 

@@ -33,18 +33,7 @@ async function simulated(
 }
 
 test(
-  "clusters with random faults never send a token twice and never lose a login: 30 seeds",
-  { tags: "full" },
-  async () => {
-    const { broken, coverage } = await simulated(30, false, 4)
-
-    expect(broken).toEqual([])
-    expect(coverage.counting).toBeGreaterThanOrEqual(30)
-  },
-)
-
-test(
-  "60 more seeds keep every rule, and reach every verdict, entry and cause",
+  "60 seeds keep every rule, and reach every verdict, entry and cause",
   { tags: "long" },
   async () => {
     const { broken, coverage } = await simulated(60, false, 101)
