@@ -34,8 +34,8 @@ import { COMMIT_AFTER_OUTAGE_MS, type Facts, Obstacles } from "./obstacles.ts"
 
 /** Timers fire a little late, and a `Date` header has whole seconds. */
 const TOLERANCE_MS = 2_000
-/** After this time, a device that waits has read the committed result of a request. */
-const ATTEMPT_MS = 5_000
+/** The result of a request has been committed after this time. */
+const ATTEMPT_MS = 3_000
 /** The rate limit can't count a refresh that isn't committed, so this delay follows each one. */
 const UNCOUNTED_REFRESH_MS = 12_000
 const REQUESTS_PER_MINUTE_MAX = 12
@@ -127,9 +127,7 @@ export class CallJudge {
 
   #noteAttempt(period: Period): void {
     const atMs = this.#facts.attemptAtMs()
-    // A call reads the metadata ahead, even if its attempt must wait for a backoff.
-    const isAhead = atMs === period.startMs && this.#facts.serverFailure()?.metadata !== undefined
-    if (atMs >= period.startMs && !isAhead) period.attemptAtMs ??= atMs
+    if (atMs >= period.startMs) period.attemptAtMs ??= atMs
   }
 
   /** Empty if the device is owed a token now. */
@@ -235,8 +233,12 @@ export class CallJudge {
     return Object.assign(call, {
       failed: (code: string) => {
         const [tookMs, late] = [this.#end(call), this.#late(call)]
+        const lacksMetadata = this.#facts.serverFailure()?.metadata !== undefined
+        const lastAttemptMs = this.#facts.attemptAtMs()
         return () => {
           this.#noteAttempt(call)
+          // The metadata is also read ahead during a backoff, so only the last read is an attempt.
+          if (lacksMetadata && call.attemptAtMs !== undefined) call.attemptAtMs = lastAttemptMs
           const pausedMs = isPaused
             ? (call.attemptAtMs ?? call.startMs + hangsMs) - call.startMs
             : 0
