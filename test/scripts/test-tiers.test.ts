@@ -29,6 +29,13 @@ test("the tests of the packages have a tier, and those of installed packages hav
   expect(paths.filter((path) => path.includes("node_modules"))).toEqual([])
 })
 
+test("each package with tests has one in the quick tier", () => {
+  const files = [...testFiles(ROOT)].filter(([path]) => path.startsWith("packages/"))
+  const packagesOf = (some: typeof files) => new Set(some.map(([path]) => path.split("/")[1]))
+
+  expect(packagesOf(files.filter(([, tier]) => tier === "quick"))).toEqual(packagesOf(files))
+})
+
 test("a filter selects a test that has none of its tags", () => {
   const filter = { noneOf: ["b", "c"] }
 

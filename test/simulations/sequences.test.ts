@@ -1,4 +1,4 @@
-// Every short sequence of steps, on real members. `npm run test:full` tries four steps. To see what
+// Every short sequence of steps, on real members. `npm run search` tries four steps. To see what
 // happens in one sequence, pass `console.log` to `runSequence`.
 
 import { expect, test } from "vitest"

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { expect, test } from "vitest"
 
 import { Output } from "../src/terminal/output.ts"

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { once } from "node:events"
 import { createServer } from "node:http"
 import { type AddressInfo, createServer as createNetServer } from "node:net"

@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 // An application with its own login flow gives the tokens of a standby login.
 
 import { readdirSync } from "node:fs"

@@ -1,5 +1,3 @@
-// @module-tag smoke
-
 // What a device learns about a second login, at a real authorization server.
 
 import { expect, test } from "vitest"

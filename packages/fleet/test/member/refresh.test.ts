@@ -1,3 +1,5 @@
+// @module-tag smoke
+
 import { expect, test } from "vitest"
 import { tokenFor } from "../../../../src/core/ports/coordinator.ts"
 import { apiOf } from "../../../../cluster/simulate/world/server.ts"
