@@ -324,12 +324,17 @@ test("a rejected API leaves the refresh token spent: oidc-provider looks at it a
   expect(judged).toEqual(wanted)
 })
 
-test("a rejection that does not name the refresh token keeps the login, and a firewall's page leaves a doubt", async () => {
+test("a rejection that does not name the refresh token keeps the login, and a page other than a 403 leaves a doubt", async () => {
   const { judged, wanted } = await outcomesOf({
     "a box without a word": [400, "", unclear("http_400", "unclear")],
     "a code that is new": [400, { error: "some_news" }, unclear("http_400", "unclear")],
     "a 401 without a challenge": [401, "", unclear("http_401", "unclear")],
-    "a firewall's page": [403, "<html>Attention required</html>", doubt("http_403"), html],
+    "a firewall's page": [
+      403,
+      "<html>Attention required</html>",
+      unclear("http_403", "place"),
+      html,
+    ],
     "Cloudflare's text": [
       403,
       "error code: 1020",

@@ -105,6 +105,23 @@ test("after a lost response and a call that waited without success, the next cal
   expect(as.counters()).toMatchObject({ posts: 2 })
 })
 
+test("a firewall's 403 page leaves no doubt, so the next call sends the token", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn({ expires_at: 4_000_000_000 })
+  const firewall = createServer((_, response) => {
+    response.writeHead(403, { "content-type": "text/html" }).end("<html>Forbidden</html>")
+  }).listen(0, "127.0.0.1")
+  onTestFinished(() => void firewall.close())
+  await once(firewall, "listening")
+  const tokenEndpoint = `http://127.0.0.1:${(firewall.address() as AddressInfo).port}/token`
+
+  const denied = await failure(refreshFile(file, { ...options, force: true, tokenEndpoint }))
+  await refreshFile(file, { ...options, force: true })
+
+  expect(denied).toEqual(["NO_VALID_TOKEN", "http_403"])
+  expect(as.counters()).toMatchObject({ refreshes: 1 })
+})
+
 test("without a lock nothing is sent", async () => {
   const { as, file, logIn, options } = await tool()
   await logIn()

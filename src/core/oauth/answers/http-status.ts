@@ -38,6 +38,9 @@ export type StatusMeaning =
 /** For a server that says "later" without a time. */
 export const RETRY_DELAY_MS_DEFAULT = 30_000
 
+/** The cause of every 504, whatever error its body names. */
+export const GATEWAY_TIMEOUT_CAUSE = "http_504"
+
 const MEANINGS: ReadonlyMap<number, StatusMeaning> = new Map([
   [409, "conflict"],
   [429, "busy"],

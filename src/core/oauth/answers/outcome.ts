@@ -13,6 +13,7 @@ import { isCauseCode } from "../cause.ts"
 import { findError, isErrorBody } from "./dialects.ts"
 import {
   causeOfStatus,
+  GATEWAY_TIMEOUT_CAUSE,
   isUndeliveredResponse,
   meaningOfStatus,
   RETRY_DELAY_MS_DEFAULT,
@@ -152,7 +153,7 @@ function classifyRefusal(answer: Answer): Outcome {
   const { exchange, response, text } = answer
   const { complete, headers, status } = response
   const error = findError(complete ? text : JSON.stringify(salvageFields(text)), headers)
-  const cause = error?.code ?? causeOfStatus(status)
+  const cause = status === 504 ? GATEWAY_TIMEOUT_CAUSE : (error?.code ?? causeOfStatus(status))
   const askedMs = retryAfterMs(headers, exchange.finishedAtMs)
   // After a 5xx we don't know how far the request got, unless the response shows it. A 503 with
   // Retry-After means that the server didn't handle the request (RFC 9110 §15.6.4), and some
@@ -243,15 +244,16 @@ function classifyStatus(
   const cause = causeOfStatus(status)
   const meaning = meaningOfStatus(status)
   if (meaning === "conflict") return later(false, CONFLICT_DELAY_MS)
-  // A web page didn't come from the token endpoint itself, but from a login portal, a proxy or a
-  // firewall. A rejection that was truncated proves nothing either.
+  // A firewall that denies this device would deny its resend too, so another device must try.
+  if (meaning === "forbidden" && complete) return refusedUnused(answer, "place", cause)
+  // Any other web page didn't come from the token endpoint itself, but from a login portal or a
+  // proxy. A rejection that was truncated proves nothing either.
   if (!isMarkup(answer) && complete) {
     if (status === 401 && headers.some(([name]) => name === "www-authenticate")) {
       return { type: "misconfigured", cause: "invalid_client" }
     }
     if (status === 400 && text === "" && EMPTY_400_ISSUER_PATTERN.test(address))
       return { type: "rejected", cause }
-    if (meaning === "forbidden") return refusedUnused(answer, "place", cause)
     // Some servers reject requests with a non-standard status. Their JSON shows that it is a
     // rejection. A 407 always comes from the proxy.
     const isOdd = status >= 400 && status < 500 && status !== 407

@@ -24,7 +24,7 @@ export function withEarlierRefusals(
   if (serverCodeFromTargetCause(report.cause) !== null) return entry
   const refusals = { ...earlier, isOlder: true }
   // One lost connection must not hide the advice for a rejection for a whole day.
-  const failure = isRetriedDaily(earlier)
+  const failure = isRetriedDaily(earlier, lastFailure)
     ? { cause: lastFailure, refusals }
     : { cause: report.cause, refusals: { ...refusals, hasLaterCause: true } }
   const wait = report.type === "retry-later" ? report : { delayMs: 0, notBeforeMs: nowMs }

@@ -5,9 +5,10 @@
  * The login stays, and callers get the current access token while it is valid. The next attempt is
  * made when that token expires, or sooner if the network was blamed. Later ones follow
  * {@link BACKOFF_MS}, and after those there is one attempt a day, unless the network changes or the
- * user forces a refresh.
+ * user forces a refresh. After a 403 without an OAuth error, the attempts stay hourly.
  */
 
+import { meaningOfCause } from "../../oauth/answers/http-status.ts"
 import type { CauseCode, RefusalReason } from "../../oauth/types.ts"
 import type { Failure, Refusals } from "../failure.ts"
 import { earliestRefreshTimes } from "../state/refresh-limit.ts"
@@ -140,20 +141,35 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   if (reason !== "early" && isOtherNetwork(refusals, network))
     return isOlder || refusals.networks.length > 1 ? pausedUntilMs : -Infinity
   if (force) return Math.max(endMs, forcedMs())
-  return Math.max(endMs, pausedUntilMs + (isRetriedDaily(refusals) ? DAY_MS - HOUR_MS : 0))
+  return Math.max(
+    endMs,
+    pausedUntilMs + (isRetriedDaily(refusals, state.lastFailure) ? DAY_MS - HOUR_MS : 0),
+  )
 }
 
-export function isRetriedDaily({ attempts, reason }: Refusals): boolean {
+/** A firewall locks no account, and nothing on this device may show that it has stopped denying. */
+function isDeniedByFirewall(cause: CauseCode | null): boolean {
+  return cause !== null && meaningOfCause(cause) === "forbidden"
+}
+
+export function isRetriedDaily(
+  { attempts, hasLaterCause, reason }: Refusals,
+  cause: CauseCode | null,
+): boolean {
+  // A later cause replaces only that of a rejection which isn't retried daily (`later-failure.ts`).
+  if (hasLaterCause === true || isDeniedByFirewall(cause)) return false
   return attempts - FIRST_ATTEMPT_AFTER_EXPIRY >= BACKOFF_MS[reason].length
 }
 
 /**
  * True if the newest rejection blames the network, and its backoff ends while the token is valid.
  */
-function isRetriedBeforeExpiry({ failureDetails, failures, pair, retry }: ClusterState): boolean {
+function isRetriedBeforeExpiry(state: ClusterState): boolean {
+  const { failureDetails, failures, lastFailure, pair, retry } = state
   if (pair === null || failureDetails?.refusals?.reason !== "place") return false
   // A token may live for weeks, and hourly rejections for that long could get the account locked.
-  return failures <= GROWING_MS.length && (retry?.notBeforeMs ?? -Infinity) < expiresAtMs(pair)
+  const mayGoOn = failures <= GROWING_MS.length || isDeniedByFirewall(lastFailure)
+  return mayGoOn && (retry?.notBeforeMs ?? -Infinity) < expiresAtMs(pair)
 }
 
 /**

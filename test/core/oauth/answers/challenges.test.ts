@@ -19,7 +19,9 @@ test.for([
     cause: "bot_challenge",
     refusal: "place",
   })
-  expect(judge(status, { body, headers: { [name]: "other" } })).not.toMatchObject(UNUSED)
+  expect(judge(status, { body, headers: { [name]: "other" } })).not.toMatchObject({
+    cause: "bot_challenge",
+  })
 })
 
 test("tokens count more than the header of a challenge", () => {
