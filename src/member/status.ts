@@ -74,6 +74,9 @@ export interface StatusReportOptions {
   readonly run: RunState
 }
 
+/** How long the other members expect the holder's early resend after it was due, in ms. */
+const EARLY_RESEND_OVERDUE_MS = 10_000
+
 /** What a member, or a process of a fleet, knows about its login. */
 export interface LoginView {
   readonly planner: RefreshPlanner
@@ -144,7 +147,13 @@ export function inDoubtResendAtMs(
     at.wall,
     holderResends,
   )
-  return fromMs === null ? null : at.now + fromMs - at.wall
+  const usualMs = fromMs === null ? null : at.now + fromMs - at.wall
+  const ownMs = planner.resendAt(at)
+  if (ownMs === null) return usualMs
+  if (planner.holdsLock && holderResends !== undefined) return ownMs
+  // A late time would fail this member's callers. But the holder may run an older release.
+  const isExpected = at.now < ownMs + EARLY_RESEND_OVERDUE_MS
+  return usualMs !== null && isExpected ? Math.min(usualMs, ownMs) : usualMs
 }
 
 /** The inputs of the stage that come from the login itself. */

@@ -12,10 +12,11 @@ import {
   isQuorateError,
   PendingRefreshError,
   type Session,
+  type SessionOptions,
   type Token,
 } from "../../src/index.ts"
 import type { AuthorizationServer } from "../../cluster/authorization-server/start.ts"
-import { server } from "./profiles.ts"
+import { declaringStrict, server } from "./profiles.ts"
 
 /** What all kinds of sessions have in common. */
 type CommonSession = Pick<Session, "getToken" | "peekToken"> & {
@@ -51,7 +52,7 @@ async function expired(session: CommonSession): Promise<void> {
  *   soon after.
  */
 export function callerTests(
-  open: (as: AuthorizationServer) => Promise<Caller>,
+  open: (as: AuthorizationServer, options?: Partial<SessionOptions>) => Promise<Caller>,
   fresh: Token["source"],
   shortSeconds: number = 1,
 ): void {
@@ -183,9 +184,9 @@ export function callerTests(
     expect(as.counters()).toMatchObject({ posts: 2, turnedAway: 1 })
   })
 
-  test("if a strict server's answer is lost, the refresh token is not sent again, and callers get the old token", async () => {
+  test("if a declared strict server's answer is lost, the refresh token is not sent again, and callers get the old token", async () => {
     const as = await server({ dropReplyAfterCommit: 1 })
-    const { session } = await open(as)
+    const { session } = await open(as, declaringStrict(as))
 
     expect(await codeOf(session.getToken({ mode: "force", timeoutMs: 500 }))).toBe("TIMEOUT")
 

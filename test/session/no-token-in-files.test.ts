@@ -9,7 +9,7 @@ import { expect, test } from "vitest"
 import { sqliteView } from "../../src/io/storage/sqlite.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
 import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
-import { loggedIn, open, server } from "./profiles.ts"
+import { declaringStrict, loggedIn, open, server } from "./profiles.ts"
 import { untilUnused } from "../helpers/folders.ts"
 
 function forms(secret: string): readonly string[] {
@@ -28,7 +28,7 @@ function files(profile: string): readonly (readonly [name: string, bytes: Buffer
 test("a token is in no file of the profile, and in no event, status or error", async () => {
   // With this lifetime, no committer waits for the resend.
   const as = await server({ accessTokenTtlSeconds: 3_600 })
-  const { session, profile, refreshToken } = await loggedIn(as)
+  const { session, profile, refreshToken } = await loggedIn(as, declaringStrict(as))
   const said: unknown[] = [session.status()]
   const tokens = [(await session.getToken()).accessToken]
   session.subscribe((event) => {

@@ -53,6 +53,14 @@ export async function loggedIn(
   return { session, profile, refreshToken }
 }
 
+/** With a declared `strict`, a refresh stays in doubt for as long as the token is valid. */
+export function declaringStrict({
+  clientId,
+  issuer,
+}: AuthorizationServer): Partial<SessionOptions> {
+  return { provider: { issuer, clientId, replayPolicy: "strict" } }
+}
+
 export async function login(as: AuthorizationServer, session: Session): Promise<string> {
   const minted = await as.mint()
   await session.login(readTokens({ ...minted }).tokens, Date.now())

@@ -46,7 +46,12 @@ async function loginAnswering(
   const { port } = endpoint.address() as AddressInfo
   const session = await open({
     profile: directory(),
-    provider: { tokenEndpoint: `http://127.0.0.1:${port}/token`, clientId: "app" },
+    // With a declared `strict`, nothing is resent while the token is valid.
+    provider: {
+      tokenEndpoint: `http://127.0.0.1:${port}/token`,
+      clientId: "app",
+      replayPolicy: "strict",
+    },
   })
   await session.login(
     {

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest"
 
+import { providerSettings } from "../../cluster/simulate/story/login.ts"
 import { memberClock } from "../../cluster/simulate/world/clock.ts"
 import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
@@ -21,6 +22,14 @@ function call(cluster: Cluster, options: GetTokenOptions): { ended?: unknown } {
   return result
 }
 
+/** With a declared `strict`, a refresh stays in doubt for as long as the token is valid. */
+async function strictCluster(): Promise<Cluster> {
+  const cluster = await Cluster.loggedIn(HOURLY)
+  const provider = { settings: providerSettings({ type: "strict" }), clientSecret: null }
+  for (const one of cluster.running) await cluster.finish(one.run("introduce", { provider }))
+  return cluster
+}
+
 const rejecting = (cluster: Cluster) => ({ rejected: cluster.at(0).token()?.accessToken })
 const banner = (cluster: Cluster) => describeStage(cluster.status(0))
 const offersTakeover = (cluster: Cluster) =>
@@ -28,7 +37,7 @@ const offersTakeover = (cluster: Cluster) =>
 
 describe.each([500, 502, 503, 504])("after a 401 and a single %i from a proxy", (status) => {
   async function failedOnce(): Promise<Cluster> {
-    const cluster = await Cluster.loggedIn(HOURLY)
+    const cluster = await strictCluster()
     cluster.world.server.setFaults({ outage: { status } })
     call(cluster, rejecting(cluster))
     await cluster.runFor(2_000)
@@ -78,7 +87,7 @@ describe.each([500, 502, 503, 504])("after a 401 and a single %i from a proxy", 
 
 describe("after a single 502 and no 401", () => {
   async function failedOnce(cause: (cluster: Cluster) => unknown): Promise<Cluster> {
-    const cluster = await Cluster.loggedIn(HOURLY)
+    const cluster = await strictCluster()
     await cluster.runFor(10 * MINUTE)
     cluster.world.server.setFaults({ outage: { status: 502 } })
     cause(cluster)
@@ -107,7 +116,7 @@ describe("after a single 502 and no 401", () => {
 })
 
 test("no takeover is advised while the lock holder is away", async () => {
-  const cluster = await Cluster.loggedIn(HOURLY)
+  const cluster = await strictCluster()
   cluster.world.server.setFaults({ outage: { status: 502 } })
   cluster.demand(1)
   await cluster.runFor(2_000)

@@ -10,19 +10,21 @@ import { Apart } from "./storage-household.ts"
 
 const MINUTE_MS = 60_000
 
-async function afterOne503(): Promise<Apart> {
+async function afterOutage(): Promise<Apart> {
   const apart = await Apart.paired()
   const { home, laptop } = apart
   await home.runFor(2 * HOUR_MS)
   await apart.open(laptop)
   home.world.server.setFaults({ outage: { status: 503 } })
   await apart.getsToken(laptop, 10_000)
+  // The resends after 2 and 20 s fail too.
+  await home.runFor(25_000)
   home.world.server.setFaults({ outage: null })
   return apart
 }
 
 test("the holder warns that the others depend on it, until it has resent", async () => {
-  const { home, laptop } = await afterOne503()
+  const { home, laptop } = await afterOutage()
   expect(describeStage(laptop.status()).advice).toMatchObject({
     code: "stay-on",
     text: expect.stringMatching(/until .*\d\d:\d\d/),
@@ -34,7 +36,7 @@ test("the holder warns that the others depend on it, until it has resent", async
 })
 
 test("the other device offers a takeover only when it can't race the holder's resend", async () => {
-  const apart = await afterOne503()
+  const apart = await afterOutage()
   const { desk, home, laptop } = apart
   apart.off(laptop)
   await apart.open(desk)

@@ -110,7 +110,8 @@ export const SERVER_FAILURES: readonly ServerFailure[] = [
     "a captive portal",
     responds({ status: 200, headers: HTML, body: "<html>Welcome</html>" }),
     /^captive_portal$/,
-    FAILS,
+    // The call waits for the early resends that come before its timeout.
+    { NO_VALID_TOKEN: TIMEOUT_MS, ...WAITS },
   ),
   doubtful("a lost request", { route: { requestLost: 1 } }, /^slow_answer$/),
   doubtful("a lost response", { route: { replyLost: 1 } }, /^slow_answer$/),

@@ -10,6 +10,7 @@ import { wrongOptions } from "#internal/session/check-options"
 import { invariant } from "#base/assert"
 import { fleetKeys, withPlaintextKeyring } from "./member/fleet-key.ts"
 import { nodeCrypto } from "#internal/io/crypto/node-crypto"
+import { DeviceProviders } from "#internal/member/state/device-providers"
 import { sendExchange } from "#internal/io/oauth/exchange"
 import { MetadataCache } from "#internal/io/oauth/metadata-cache"
 import { tokenEndpoint } from "#internal/io/oauth/token-endpoint"
@@ -95,6 +96,7 @@ export class Fleet {
       network: () => currentNetwork(identity.memberKey),
       lockOrder: new LockContentionTracker(Math.random),
       lastResort: settings.lastResort,
+      providers: declaredProviders(settings),
       refreshesMax: Number(process.env["QUORATE_REFRESHES_PER_MINUTE"]) || undefined,
       log,
     }
@@ -223,4 +225,10 @@ export function fleetStoreOf(store: FleetSettings["store"]): FleetStore {
     default:
       return type satisfies never
   }
+}
+
+/** The processes of a fleet follow the store's settings, so they save none of their own. */
+function declaredProviders({ provider }: FleetSettings): DeviceProviders {
+  const chosen = provider === null || provider.isPolicyOpen === true ? null : provider.settings
+  return new DeviceProviders({ chosen: () => chosen, saved: [], save: () => {} })
 }

@@ -13,7 +13,11 @@ test("an unused account is closed after ten minutes, but not while a response to
   const as = await server()
   const { issuer, clientId } = as
   const cluster = { redis: "redis://127.0.0.1:1" }
-  const given = { cluster, key: "env:NOT_READ", provider: { issuer, clientId } }
+  const given = {
+    cluster,
+    key: "env:NOT_READ",
+    provider: { issuer, clientId, replayPolicy: "strict" },
+  }
   const settings = parseFleetOptions(given, true)
   const fleet = new Fleet(settings, memoryEngine().open(), [new Uint8Array(32)], null)
   const others = new OpenAccounts(fleet)

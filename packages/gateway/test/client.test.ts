@@ -8,7 +8,6 @@ import { describe, expect, onTestFinished, test, vi } from "vitest"
 import { readOrCreateClientSecret } from "../src/clients.ts"
 import { parseListenAddress } from "../src/listen-address.ts"
 import { openSession, type Session, type SessionEvent } from "../../../src/index.ts"
-import type { AuthorizationServer } from "../../../cluster/authorization-server/start.ts"
 import { type Caller, callerTests, codeOf } from "../../../test/session/calls.ts"
 import { directory, loggedIn } from "../../../test/session/profiles.ts"
 import { gatewayOf, served, type Served, soon } from "./gateways.ts"
@@ -19,8 +18,8 @@ async function through({ gateway, secret }: Pick<Served, "gateway" | "secret">):
   return session
 }
 
-async function opened(as: AuthorizationServer): Promise<Caller> {
-  const { refreshToken, session } = await loggedIn(as)
+async function opened(...given: Parameters<typeof loggedIn>): Promise<Caller> {
+  const { refreshToken, session } = await loggedIn(...given)
   const clients = directory()
   const secret = readOrCreateClientSecret(clients, "default")
   const gateway = await gatewayOf(session, { clients })

@@ -249,7 +249,7 @@ test(
     await call(clients[0] as HttpClient)
     const options = { url: remote.url, key: "file", isClientRefused: true } as const
     const folder = loginFolderFor(options)
-    refuseRefresh(remote, 503, "temporarily_unavailable", Infinity)
+    remote.as.knobs.turnAway = { status: 503, remaining: Infinity, retryAfter: "600" }
 
     await logIn(folder, options, () => {}, AbortSignal.timeout(60_000)).catch(() => {})
 

@@ -90,6 +90,11 @@ export function certainReplayPolicy(known: KnownServer | null): ReplayPolicy | u
   return policy.ok ? policy.value : undefined
 }
 
+/** Returns the policy that the application or the user has declared, if any. */
+export function namedReplayPolicy(own: KnownProvider | undefined): ReplayPolicy | undefined {
+  return own?.isPolicyOpen === true ? undefined : own?.settings.replayPolicy
+}
+
 const STRICT: ReplayPolicy = { type: "strict" }
 
 /**
@@ -104,7 +109,7 @@ export function replayPolicyFor(
   agreed: ProviderSettings,
   own: KnownProvider | undefined,
 ): ReplayPolicy {
-  const named = own?.isPolicyOpen === true ? undefined : own?.settings.replayPolicy
+  const named = namedReplayPolicy(own)
   if (isSameClient(agreed, client))
     return named === undefined ? agreed.replayPolicy : stricterPolicy(agreed.replayPolicy, named)
   // The log's policy describes another server. But it still decides who may take a lock over.

@@ -15,6 +15,9 @@
  * - `RESEND_ASK < RESEND_DELAY <= WINDOW_MARGIN`: a resend that waits for the peers is still
  *   ordered within the server's grace window.
  *
+ * The holder's resends after an error response or a broken connection don't wait
+ * (`planner/early-resend.ts`). The use of their successor does.
+ *
  * Members of all releases wait for each other's requests. So `REQUEST_LIFE` must never shrink, and
  * `ORDER_SEND_TIMEOUT` and `RESPONSE_TIMEOUT` must never grow. `test/core/refresh/timings.test.ts`
  * checks these relations.

@@ -11,10 +11,12 @@ import {
   BOT_CHALLENGE_CAUSE,
   clockOffsetOf,
   firstHeaderValue,
+  retryAfterMs,
 } from "../../core/oauth/answers/headers.ts"
 import { parseHttpDate } from "../../core/oauth/dates.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { CauseCode, Exchange, Outcome, TokenResponse } from "../../core/oauth/types.ts"
+import { allowsEarlyResend, EARLY_PAUSE_MS_MIN } from "../../core/refresh/planner/early-resend.ts"
 import { type RefreshRejection, refusalReport } from "../../core/refresh/planner/refusals.ts"
 import { isResent, type SendCount } from "../../core/refresh/send-count.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
@@ -126,7 +128,8 @@ export class ResultBuilder {
       return this.doubt(lock, "no_provider", { ...sent, spent: true })
     }
     const outcome = await endpoint.interpret(exchange)
-    if (outcome.type !== "granted") return this.reportOf(lock, outcome, sent)
+    if (outcome.type !== "granted")
+      return withRetryAfter(this.reportOf(lock, outcome, sent), exchange)
     return this.granted(
       lock,
       currentPair,
@@ -344,6 +347,14 @@ export class ResultBuilder {
     const offsetMs = offset === null ? server.nowMs() - wallMs : offset.offsetMs
     return Math.max(0, Math.min(Math.round(startedAtMs + offsetMs), server.nowMs()))
   }
+}
+
+/** An early resend must respect even a short `Retry-After`. The log rounds it up to minutes. */
+function withRetryAfter(entry: ReportEntry, { finishedAtMs, response }: Exchange): ReportEntry {
+  const { report } = entry
+  if (report.type !== "in-doubt" || !allowsEarlyResend(report)) return entry
+  const askedMs = retryAfterMs(response?.headers ?? [], finishedAtMs) ?? 0
+  return askedMs > EARLY_PAUSE_MS_MIN ? { ...entry, report: { askedMs, ...report } } : entry
 }
 
 /** A rejected network needs no delay beyond the backoff that all resends have. */

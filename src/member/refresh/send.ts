@@ -10,6 +10,7 @@ import {
   type TokenTarget,
 } from "../../core/oauth/targets.ts"
 import type { CauseCode, Exchange, PreparedRequest } from "../../core/oauth/types.ts"
+import { allowsEarlyResend } from "../../core/refresh/planner/early-resend.ts"
 import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { disputing, SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
@@ -348,7 +349,8 @@ export class RefreshSender {
         // The refresh worker may have died after it recorded the response. Then the pair is here,
         // and sending the token again would revoke it.
         const [answer] = this.#resultBuilder.answersOf(key)
-        if (answer !== undefined) return entryOf(answer)
+        if (answer !== undefined)
+          return this.#withCauseOf({ ...key, attempt: attempt() }, await entryOf(answer))
         return this.#resultBuilder.doubt(lock, result.cause, {
           sends: this.#resultBuilder.sendsOf(attempt()),
         })
@@ -417,11 +419,17 @@ export class RefreshSender {
         sends: this.#resultBuilder.sendsOf(key.attempt),
       })
     }
-    return this.#resultBuilder.entryOf(
-      lock,
-      currentPair,
-      { exchange, startedAt: null },
-      key.attempt,
-    )
+    const timed = { exchange, startedAt: null }
+    const entry = await this.#resultBuilder.entryOf(lock, currentPair, timed, key.attempt)
+    return this.#withCauseOf(key, entry)
+  }
+
+  /** The error of an earlier request must not allow an early resend after an unanswered one. */
+  #withCauseOf(newest: AttemptKey, entry: AttemptResult): AttemptResult {
+    if (entry === "busy" || entry.type !== "report" || entry.report.type !== "in-doubt")
+      return entry
+    if (!allowsEarlyResend(entry.report) || this.#resultBuilder.answerOf(newest) !== null)
+      return entry
+    return { ...entry, report: { ...entry.report, cause: "courier_died" } }
   }
 }

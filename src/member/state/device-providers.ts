@@ -11,14 +11,17 @@ import {
   findProvider,
   isSameClient,
   type KnownProvider,
+  namedReplayPolicy,
   relationTo,
   withProvider,
 } from "../../core/oauth/provider.ts"
-import type { ClientIdentity, ProviderSettings } from "../../core/oauth/types.ts"
+import type { ClientIdentity, ProviderSettings, ReplayPolicy } from "../../core/oauth/types.ts"
 
 export interface ProviderStore {
   /** The provider that was given last comes last. */
   readonly saved: readonly KnownProvider[]
+  /** Returns other settings whose replay policy was named on this device, as with the CLI. */
+  readonly chosen?: () => ProviderSettings | null
   /** @throws QuorateError kind `store`. */
   save(providers: readonly KnownProvider[]): void
 }
@@ -36,6 +39,13 @@ export class DeviceProviders {
 
   find(client: ClientIdentity): KnownProvider | undefined {
     return findProvider(this.#inUse, client)
+  }
+
+  /** Returns the replay policy that an application or the user has declared on this device. */
+  declaredPolicy(client: ClientIdentity): ReplayPolicy | undefined {
+    const chosen = this.#store?.chosen?.()
+    const ofUser = chosen != null && isSameClient(chosen, client) ? chosen.replayPolicy : undefined
+    return namedReplayPolicy(this.find(client)) ?? ofUser
   }
 
   /**

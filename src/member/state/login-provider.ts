@@ -11,6 +11,7 @@ import {
   replayPolicyFor,
 } from "../../core/oauth/provider.ts"
 import type { ClientIdentity, ProviderSettings } from "../../core/oauth/types.ts"
+import { type EarlyResend, earlyResendFor } from "../../core/refresh/planner/early-resend.ts"
 import type { ClusterState } from "../../core/refresh/types.ts"
 import { DeviceProviders } from "./device-providers.ts"
 import type { Secrets } from "./secrets.ts"
@@ -48,6 +49,18 @@ export class LoginProvider {
     const replayPolicy = replayPolicyFor(client, agreed, this.given.find(client))
     if (client === agreed && replayPolicy === agreed.replayPolicy) return agreed
     return { ...agreed, ...identityOf(client), replayPolicy }
+  }
+
+  /** Says whether this device resends soon after an error response. */
+  earlyResend(state: ClusterState): EarlyResend {
+    const [client, agreed] = [this.client(state), state.provider?.settings]
+    // After a takeover the holder may resend only once, and an early resend would use that up.
+    if (client === null || agreed === undefined || state.spenders.length > 0) return "never"
+    const named = this.given.declaredPolicy(client)
+    const shared = replayPolicyFor(client, agreed, undefined)
+    // The log doesn't say whether its `strict` was declared, or is only the default.
+    const declared = shared.type === "strict" ? [] : [shared]
+    return earlyResendFor(named === undefined ? declared : [named, ...declared])
   }
 
   /**

@@ -212,7 +212,8 @@ export class SessionProvider {
     const settings = changedSettings(change, provider, known)
     const changed = own === undefined ? provider : withChange(own, change, provider)
     const clientSecret = provider.clientSecret ?? (await this.#firstSecret(settings))
-    if (!isMoved) await coordinator.run("configure", { settings, clientSecret })
+    const named = change.replayPolicy === undefined ? {} : { namesPolicy: true }
+    if (!isMoved) await coordinator.run("configure", { settings, clientSecret, ...named })
     else if (isSameClient(client, settings))
       await coordinator.run("introduce", { provider: changed })
     else throw providerMismatch("the login", client, settings)

@@ -47,7 +47,13 @@ import { blobText } from "../profile/blob-text.ts"
 import { keepTokenCache } from "../profile/cached-token.ts"
 import { type FirstLog, establishFirstLog } from "../profile/first-log.ts"
 import type { Profile } from "../profile/profile.ts"
-import { saveProviderChange, endpointsOf, saveApplications } from "../profile/settings.ts"
+import {
+  chosenSettings,
+  readRecord,
+  saveProviderChange,
+  endpointsOf,
+  saveApplications,
+} from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"
 import { type StandbyHooks, standbyHooks } from "../standby/member-hooks.ts"
 import { createLoginNotesStore } from "../standby/login-notes.ts"
@@ -180,15 +186,19 @@ function aboutProvider(
     write: (text) => storage.writeBlob("metadata", Buffer.from(text, "utf8")),
   }
   const metadata = new MetadataCache({ store })
+  let chosen = chosenSettings(record)
   return {
     providers: {
+      chosen: () => chosen,
       saved: record.applications ?? [],
       save: (applications) => saveApplications(storage, atRest, applications),
     },
     endpoint: (settings, clientSecret, endpoints = endpointsOf(record, settings)) =>
       tokenEndpoint({ settings, clientSecret, metadata, endpoints }),
-    configured: (settings, clientSecret) =>
-      saveProviderChange(storage, atRest, settings, clientSecret),
+    configured: (...change) => {
+      saveProviderChange(storage, atRest, ...change)
+      chosen = chosenSettings(readRecord(storage, atRest) ?? record)
+    },
   }
 }
 

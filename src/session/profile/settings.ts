@@ -166,17 +166,33 @@ export function saveProviderChange(
   sealed: AtRestCipher,
   changed: ProviderSettings,
   clientSecret: string | null,
+  namesPolicy = false,
 ): void {
   const record = readRecord(storage, sealed)
   if (record === null) return
   const known = record.provider
   // If the first login is for another client, older releases must not use the earlier endpoints.
-  const provider =
+  const updated =
     known === null || !isSameClient(known.settings, changed)
-      ? { settings: changed, clientSecret }
+      ? { settings: changed, clientSecret, isPolicyOpen: true }
       : withChanged(withSecret(known, clientSecret), changed, record)
+  const provider = namesPolicy ? { ...updated, isPolicyOpen: false } : updated
   if (isDeepStrictEqual(provider, known)) return
   storage.writeBlob("profile", sealRecord({ ...record, provider }, sealed))
+}
+
+/**
+ * Returns the settings with the replay policy that the user has named on this device, if any. One
+ * that was only named at the setup gives way to what an application names or leaves open now.
+ */
+export function chosenSettings({
+  applications = [],
+  provider,
+}: ProfileRecord): ProviderSettings | null {
+  if (provider === null) return null
+  const { changed, isPolicyOpen, settings } = provider
+  const isOpen = isPolicyOpen ?? findProvider(applications, settings) !== undefined
+  return isOpen ? null : (changed ?? settings)
 }
 
 function withChanged(

@@ -107,7 +107,7 @@ test.each([
     const one = await lab()
     const { issuer } = one.server
     const minted = await one.server.mint()
-    const provider = { issuer, clientId: "quorate-public" }
+    const provider = { issuer, clientId: "quorate-public", replayPolicy: "strict" }
     const session = await openSession({ profile: one.profile, provider, key: "file" })
     // A third of its life is left.
     const issuedAtMs = Date.now() - (minted.expires_in * 2_000) / 3

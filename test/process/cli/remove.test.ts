@@ -39,9 +39,10 @@ test(
   "`reset` keeps a device whose refresh is in doubt, and says to wait",
   { tags: "long" },
   async () => {
-    // With this lifetime, no committer waits for the resend.
+    // With this lifetime and a declared `strict`, no committer waits for the resend.
     const one = await lab({ accessTokenTtlSeconds: 3_600, dropReplyAfterCommit: 1 })
     const { phone } = await deskAndPhone(one)
+    await one.run("set", "replay-policy", "strict", ...phone.at)
     const refresh = one.start("token", "--force", ...phone.at)
     const cause = async (): Promise<unknown> =>
       (await one.json("status", ...phone.at)).value["cause"]

@@ -51,7 +51,7 @@ test(
   { tags: "long" },
   async () => {
     const one = await lab({ dropReplyAfterCommit: 1 })
-    await one.loggedIn()
+    await one.loggedInWith("--replay-policy", "strict")
     await loseAnswer(one)
 
     const refused = await one.run("takeover")

@@ -14,11 +14,15 @@ import { loggedIn, open } from "../../session/profiles.ts"
 import { type Lab, lab } from "../cli/quorate.ts"
 
 interface Story extends Pick<SessionOptions, "lastResort">, Pick<ProviderOptions, "replayPolicy"> {
-  /** With the policy `strict`, the resend is due a minute before the access token expires. */
+  /** With a declared `strict`, the resend is due a minute before the access token expires. */
   readonly tokenSeconds?: number
 }
 
-async function quitInDoubt({ lastResort, replayPolicy, tokenSeconds = 480 }: Story): Promise<Lab> {
+async function quitInDoubt({
+  lastResort,
+  replayPolicy = "strict",
+  tokenSeconds = 480,
+}: Story): Promise<Lab> {
   const one = await lab({ accessTokenTtlSeconds: tokenSeconds })
   const { profile, server } = one
   const provider = { issuer: server.issuer, clientId: server.clientId, replayPolicy }

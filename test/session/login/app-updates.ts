@@ -18,7 +18,9 @@ export interface NamedServer extends MockedServer {
   /** The tokens whose revocation it has confirmed. */
   readonly revoked: readonly string[]
   /** Returns a rejection in place of the usual response, or false. */
-  rejects: (request: ReceivedRequest) => readonly [number, object] | false | Promise<false>
+  rejects: (
+    request: ReceivedRequest,
+  ) => readonly [number, object, Record<string, string>?] | false | Promise<false>
 }
 
 /**

@@ -208,7 +208,7 @@ test("a server that wants the scope in refreshes gets that of the import", async
 
 /** Whether a takeover is safe during a refresh shows the replay policy that the member acts on. */
 async function takeoverDuringRefresh(as: NamedServer, session: Session): Promise<string> {
-  as.rejects = () => [502, {}]
+  as.rejects = () => [502, {}, { "retry-after": "600" }]
   await session.getToken({ mode: "force", failFast: true }).catch(() => {})
   await expect.poll(() => session.status().inDoubtSince).not.toBeNull()
   return (await session.takeOver({ preview: true })).type

@@ -90,8 +90,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
 
   constructor(options: FleetLoginOptions) {
     this.#options = options
-    const { clock, crypto, identity, name, refreshesMax, server } = options
-    const parts = { crypto, identity, refreshesMax, self: FLEET_MEMBER, server }
+    const { clock, crypto, identity, name, providers, refreshesMax, server } = options
+    const parts = { crypto, identity, providers, refreshesMax, self: FLEET_MEMBER, server }
     const stateMachine = (this.#stateMachine = new StateMachine(parts, name, []))
     const record = (this.#log = this.#recordLog())
     const elsewhere = (this.#elsewhere = new OtherSenders({
@@ -161,6 +161,11 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const { clock, lastResort, network, random } = this.#options
     const stateMachine = this.#stateMachine
     const options = {
+      // Then any process may resend, but only once. An early resend would use that up.
+      earlyResend: () =>
+        lastResort === "resend"
+          ? "never"
+          : stateMachine.loginProvider.earlyResend(stateMachine.state),
       elsewhereUntil: (lock: RefreshLock) => this.#elsewhere.until(lock),
       network,
       planned: (state: ClusterState) => stateMachine.planned(state),

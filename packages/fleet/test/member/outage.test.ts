@@ -138,9 +138,11 @@ test.each(
 async function doubtful(options: Partial<FleetWorldOptions> = {}): Promise<WatchedFleet> {
   const fleet = new WatchedFleet(options)
   await fleet.logIn()
-  fail(fleet, 503)
+  // After a redirect there is no early resend.
+  fail(fleet, 302)
   fleet.need(0)
   await fleet.runFor(5_000)
+  fail(fleet, 503)
   expect(fleet.login(0).status().inDoubtSince).not.toBeNull()
   return fleet
 }

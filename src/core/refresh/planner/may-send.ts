@@ -5,7 +5,8 @@
  *
  * The rest of this folder only schedules attempts. A scheduling mistake can delay a refresh, but a
  * mistake here can replay a refresh token, and the server may then revoke the grant (RFC 9700
- * §4.14.2). The one decision that is made elsewhere is when a resend is due: `resend-rules.ts`.
+ * §4.14.2). The one decision that is made elsewhere is when a resend is due: `resend-rules.ts`
+ * and `early-resend.ts`.
  */
 
 import { toleratesReplay } from "../../oauth/policy.ts"

@@ -16,7 +16,8 @@ import type {
   LockNumber,
 } from "../types.ts"
 import { reconnectFromMs } from "./connection-retry.ts"
-import { type LockWithGiveUpTime, type LastResort, resendFromMs } from "./resend-rules.ts"
+import { type EarlyResend, earlyResendFromMs, ownResendFromMs } from "./early-resend.ts"
+import type { LockWithGiveUpTime, LastResort } from "./resend-rules.ts"
 import { rankOfSends } from "../send-count.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
 import { backoffMs } from "./retry-times.ts"
@@ -48,6 +49,7 @@ export interface OwnContext {
   readonly policy: ReplayPolicy | null
   readonly currentPair: TokenPair | null
   readonly lastResort: LastResort
+  readonly earlyResend: EarlyResend
   /** True if the login is in use. For an unused login, a second request isn't worth the risk. */
   readonly wanted: boolean
   /** True if this run has the newest entries of the log and hears a leader. */
@@ -75,6 +77,8 @@ export class OwnLock {
   #number: LockNumber | null = null
   #phase: Phase = { type: "reported" }
   #resendAfterMs = -Infinity
+  /** The log's count of requests when the newest resend left. Infinity if none has left. */
+  #sendsBeforeResend = Infinity
   /** Infinity unless the newest request under this lock has failed to connect. */
   #reconnectFromMs = Infinity
   #isAllowedOnce = false
@@ -97,6 +101,7 @@ export class OwnLock {
       this.#phase = ours ? { type: "fresh" } : { type: "found", fromMs: -Infinity }
       this.#isAllowedOnce = false
       this.#failures = 0
+      this.#resendAfterMs = -Infinity
       this.#reconnectFromMs = Infinity
     }
   }
@@ -108,6 +113,10 @@ export class OwnLock {
   allow(): boolean {
     if (this.#number !== null) this.#isAllowedOnce = true
     return this.#number !== null
+  }
+
+  holds(lock: RefreshLock | null): boolean {
+    return lock?.number === this.#number
   }
 
   busy(lock: LockNumber, at: ClockReadings): void {
@@ -127,6 +136,7 @@ export class OwnLock {
     else {
       this.#phase = { type: "reported" }
       this.#resendAfterMs = againMs + RESEND_RETRY_MS
+      this.#sendsBeforeResend = Infinity
     }
   }
 
@@ -152,10 +162,11 @@ export class OwnLock {
 
   /**
    * Before this time there is no resend, whatever the log says. It follows the monotonic clock,
-   * because a request may still leave after a sleep.
+   * because a request may still leave after a sleep. It is known only once the log has the outcome
+   * of the last request.
    */
   get resendAfterMs(): number {
-    return this.#number === null ? -Infinity : this.#resendAfterMs
+    return this.#number === null || this.isUnreported ? -Infinity : this.#resendAfterMs
   }
 
   /** True while this member's request, or its outcome, is on its way. */
@@ -221,18 +232,23 @@ export class OwnLock {
   }
 
   #resend(lock: LockWithGiveUpTime, context: OwnContext, at: ClockReadings): OwnStep {
-    const { policy, currentPair, lastResort, wanted, heard, refused } = context
+    const { policy, currentPair, wanted, heard, refused } = context
     if (this.#isAllowedOnce) return this.#send(lock)
     // Only the newest state of the log justifies the risk of a second request. The state on a
     // restored disk may be older.
     if (policy === null || currentPair === null || !wanted || !heard) return null
-    const againMs = resendFromMs(policy, lock, currentPair, lastResort, at.wall)
+    const settings = { ...context, policy }
+    const againMs = ownResendFromMs(settings, lock, currentPair, at.wall)
     if (againMs === null) return null
+    const sends = rankOfSends(lock.doubt?.sends ?? 0)
+    const isEarly = earlyResendFromMs(settings, lock, currentPair, at.wall) !== null
+    if (isEarly && sends > this.#sendsBeforeResend) this.#resendAfterMs = -Infinity
     const fromMs = Math.max(at.now + (againMs - at.wall), this.#resendAfterMs)
     if (fromMs > at.now) return { type: "wait", untilMs: fromMs }
     if (refused !== null) return this.#refuse(lock, refused, at)
-    // Whatever the log says afterwards, the next request waits until this one can't arrive any
-    // more.
+    // The next request waits until this one can't arrive any more, unless the log counts this one
+    // with a failure that allows an early resend.
+    this.#sendsBeforeResend = sends
     this.#resendAfterMs = at.now + REQUEST_LIFE_MS
     return this.#send(lock)
   }

@@ -2,7 +2,8 @@
  * Decides what is possible after the response to a refresh was lost: when the holder of the refresh
  * lock may send the refresh token once more, and when another member may take over the lock. There
  * is one rule for each replay policy of the authorization server
- * (docs/concepts/replay-policies.md).
+ * (docs/concepts/replay-policies.md). After an error response, the holder may resend sooner:
+ * `early-resend.ts`.
  */
 
 import type { ReplayPolicy } from "../../oauth/types.ts"
@@ -104,7 +105,10 @@ export function resendFromMs(
       // After the window, the server treats a second use as a `strict` server does.
       if (lastResort === "ask" || (lastResort !== "resend" && !lastResort(lock))) return null
       return isFirst
-        ? Math.max(doubt.sinceMs + REQUEST_LIFE_MS, endsMs - LAST_RESORT_MARGIN_MS)
+        ? Math.max(
+            doubt.sinceMs + Math.max(REQUEST_LIFE_MS, doubt.askedMs ?? 0),
+            endsMs - LAST_RESORT_MARGIN_MS,
+          )
         : Math.max(nextSendMs(lock, doubt), endsMs)
     }
     case "confirm":
@@ -147,7 +151,7 @@ function resendWindow(
 ): { readonly fromMs: number; readonly untilMs: number } | null {
   if (doubt.sentAtMs === null) return null
   const untilMs = doubt.sentAtMs + usableWindowMs(windowSeconds)
-  const isLong = windowSeconds * 1_000 - WINDOW_MARGIN_MS_MIN >= LONG_WINDOW_MS
+  const isLong = isLongWindow(windowSeconds)
   const secondMs = isLong ? firstRequestGoneAtMs(doubt) : doubt.sinceMs + earlySendMs(windowSeconds)
   const fromMs = isResent(doubt.sends) ? nextSendMs(lock, doubt) : secondMs
   return fromMs < untilMs ? { fromMs, untilMs } : null
@@ -218,12 +222,17 @@ export function allowedResendDelayMs(windowSeconds: number, sentAgoMs: number | 
 }
 
 /** Returns the length of a grace window without its last part. See {@link WINDOW_MARGIN}. */
-function usableWindowMs(windowSeconds: number): number {
+export function usableWindowMs(windowSeconds: number): number {
   const wholeMs = windowSeconds * 1_000
   return (
     wholeMs -
     Math.max(WINDOW_MARGIN_MS_MIN, Math.min(ORDER_SEND_TIMEOUT_MS, wholeMs * WINDOW_MARGIN))
   )
+}
+
+/** See {@link LONG_WINDOW_MS}. */
+export function isLongWindow(windowSeconds: number): boolean {
+  return windowSeconds * 1_000 - WINDOW_MARGIN_MS_MIN >= LONG_WINDOW_MS
 }
 
 function earlySendMs(windowSeconds: number): number {

@@ -31,7 +31,8 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   const alone = policy !== null && (policy.type === "idempotent" || !allowsTakeover(provider))
   const mayRetry = alone && fallback !== "never" && isCaughtUp
   const refused = currentPair === null ? null : offline.refusalOf(currentPair.lineage)
-  const context = { policy, currentPair, lastResort, wanted, heard, mayRetry, refused }
+  const earlyResend = options.earlyResend()
+  const context = { policy, currentPair, lastResort, earlyResend, wanted, heard, mayRetry, refused }
   const step = own.next(lock, context, at)
   switch (step?.type) {
     case undefined:

@@ -19,6 +19,7 @@ import type {
   EntryOf,
   Report,
 } from "../types.ts"
+import type { EarlyResend } from "./early-resend.ts"
 import type { RefreshPolicy } from "./refresh-policy.ts"
 
 export type PlannerInput =
@@ -178,6 +179,8 @@ export interface PlannerOptions {
    * Absent if every login has the log's.
    */
   readonly isUnconfigured?: (() => boolean) | undefined
+  /** Returns whether this member resends soon after an error response. */
+  readonly earlyResend: () => EarlyResend
   /** Returns the state with the replay policy to plan by. */
   readonly planned: (state: ClusterState) => ClusterState
   /**

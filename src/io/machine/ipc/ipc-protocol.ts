@@ -352,7 +352,11 @@ const preview = shape<{ readonly preview: boolean }>({ preview: flag })
 const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   configure: {
     level: 0,
-    argument: shape({ settings: providerSettingsCheck, clientSecret: orNull(longText) }),
+    argument: shape({
+      settings: providerSettingsCheck,
+      clientSecret: orNull(longText),
+      namesPolicy: maybe(flag),
+    }),
     answer: null,
   },
   introduce: { level: 11, argument: shape({ provider: knownProvider }), answer: null },

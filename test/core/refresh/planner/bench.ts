@@ -52,6 +52,7 @@ export class Bench {
       {
         self,
         refreshPolicy: refreshPolicyOf({ idleLimitMs: 0, ...options }),
+        earlyResend: () => "always",
         elsewhereUntil: () => -Infinity,
         planned: (logState) => logState,
         queueRank: (heard, members) => queueRankOf(self, heard, members),

@@ -17,6 +17,7 @@ const CONTEXT: OwnContext = {
   policy: { type: "confirm" },
   currentPair: pair(1),
   lastResort: "ask",
+  earlyResend: "always",
   wanted: true,
   heard: true,
   mayRetry: false,
