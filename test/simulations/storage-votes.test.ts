@@ -276,8 +276,13 @@ test.for([0, 14_000])(
     const backAtMs = home.nowMs + outageMs
     storage.callMs = 4_000
     storage.fault = () => (home.nowMs < backAtMs ? "request lost" : null)
-    await apart.run(leaver, "leave", {}).catch(() => {})
+    const leave = (): Promise<unknown> => apart.run(leaver, "leave", {})
+    // If the outage keeps the first call from confirming its state, that call proposes nothing.
+    await leave()
+      .catch(leave)
+      .catch(() => {})
     await home.runFor(60_000)
+    await home.finish(other!.application.shared.catchUp())
     expect(other!.status().members.map(({ id }) => id)).not.toContain(leaver.member.id)
 
     storage.callMs = 100

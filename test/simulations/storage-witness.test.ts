@@ -479,6 +479,7 @@ test("a witness that led before its first snapshot still brings a device up to d
   const image = { witness: "storage", disk, ledTerm: 1, writes: [], readers: [], incarnation: 0 }
   const clock = memberClock(virtualScheduler(), {})
   const replica = new Replica(image, {
+    departures: { mayAppend: () => true },
     clock,
     raft: DEFAULT_RAFT_TIMING,
     random: () => 0,

@@ -31,7 +31,7 @@ const VERDICTS_MAX = 1024
 
 export function propose(s: State, id: ProposalId, data: Uint8Array): void {
   if (s.role.type === "leader") {
-    if (mayAccept(s, s.role)) s.role.pending.set(appendApp(s, id, data), id)
+    if (mayAccept(s, s.role, data)) s.role.pending.set(appendApp(s, id, data), id)
     else settleProposal(s, id, "refused")
   } else if (ensureLeaderSearch(s)) {
     s.forwards.set(id, { data, until: forwardUntil(s), to: null, mayBeAppended: false })
@@ -70,7 +70,7 @@ function proposeAsLeader(
   const tail = s.log.slice(s.applied + 1, s.log.lastIndex)
   if (mayBeAppended && tail.some((entry) => entry.type === "app" && entry.id === id)) return
   s.forwards.delete(id)
-  if (mayAccept(s, leader)) leader.pending.set(appendApp(s, id, data), id)
+  if (mayAccept(s, leader, data)) leader.pending.set(appendApp(s, id, data), id)
   else settleProposal(s, id, mayBeAppended ? "unknown" : "refused")
 }
 
@@ -79,12 +79,13 @@ function forwardUntil(s: State): number {
 }
 
 /**
- * False if the leader accepts no new proposal, because it is handing over, is no longer a voter, or
- * has too many uncommitted entries.
+ * False if the leader is handing over, is no longer a voter, has too many uncommitted entries, or
+ * may not append this one.
  */
-function mayAccept(s: State, leader: Leader): boolean {
+function mayAccept(s: State, leader: Leader, data: Uint8Array): boolean {
   const uncommitted = s.log.lastIndex - s.commit
-  return leader.transfer === null && isVoter(s) && uncommitted < s.options.pendingMax
+  const isOpen = leader.transfer === null && isVoter(s) && uncommitted < s.options.pendingMax
+  return isOpen && s.options.mayAppend?.(data, s.log.config) !== false
 }
 
 function appendApp(s: State, id: ProposalId, data: Uint8Array): number {
@@ -102,7 +103,8 @@ function appendApp(s: State, id: ProposalId, data: Uint8Array): number {
 export function receiveForward(s: State, from: NodeId, request: ForwardRequest): void {
   let accepted = s.verdicts.get(request.id)
   if (accepted === undefined) {
-    accepted = s.role.type === "leader" && s.role.progress.has(from) && mayAccept(s, s.role)
+    accepted =
+      s.role.type === "leader" && s.role.progress.has(from) && mayAccept(s, s.role, request.data)
     if (accepted) appendApp(s, request.id, request.data)
     setInBoundedMap(s.verdicts, request.id, accepted, VERDICTS_MAX)
   }

@@ -319,6 +319,8 @@ export interface RaftOptions {
    * How many uncommitted entries a leader's log may have. The leader rejects proposals beyond that.
    */
   readonly pendingMax: number
+  /** The leader rejects a proposal for which this returns false. It must not call the node. */
+  readonly mayAppend?: (data: Uint8Array, config: Config) => boolean
 }
 
 /** A read-only view of the node, for the status and for the refresh protocol. */

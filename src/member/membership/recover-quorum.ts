@@ -4,9 +4,10 @@
  * it sends anything. core/refresh/state/recover.ts decides what the new state keeps.
  */
 
-import { QuorateError, deviceRemovedError } from "../../core/base/errors.ts"
+import { deviceRemovedError, retryableError } from "../../core/base/errors.ts"
 import type { Random } from "../../core/base/random.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { SurveyResponse } from "../../core/ports/transport.ts"
 import { lastIndexOf } from "../../core/raft/durability.ts"
 import { isQuorum } from "../../core/raft/quorum.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
@@ -21,14 +22,16 @@ import type {
   RespondingMember,
 } from "../../core/ports/commands.ts"
 import { encodeState } from "../../io/wire/entries.ts"
+import type { Confirmation } from "../raft/confirmation.ts"
 import type { RaftRunner } from "../raft/runner.ts"
 import type { LogViews } from "../raft/views.ts"
 import { auditLineBytesToSign } from "../state/signed-entries.ts"
-import type { StateMachine } from "../state/state-machine.ts"
 import { wrapKeysForNewMember } from "../state/token-keys.ts"
 import type { MemberStore } from "../store.ts"
 import type { ServerClock } from "../time/server-clock.ts"
+import type { StorageWitnessLink } from "../types.ts"
 import type { Admissions } from "./admit.ts"
+import { isFurther, type RecoverySource, recoverySource } from "./recovery-source.ts"
 import type { Rejoin } from "./rejoin.ts"
 import type { Trust } from "./trust.ts"
 
@@ -39,8 +42,8 @@ export interface QuorumRecoveryOptions {
   readonly runner: RaftRunner
   readonly self: MemberId
   readonly server: ServerClock
-  readonly stateMachine: StateMachine
   readonly storage: MemberStore
+  readonly storageWitness: StorageWitnessLink | undefined
   readonly admissions: Admissions
   readonly isRemoved: () => boolean
   readonly rejoin: Rejoin
@@ -48,24 +51,34 @@ export interface QuorumRecoveryOptions {
   readonly views: LogViews
 }
 
-/** @throws QuorateError `NOT_A_MEMBER` once removed; kind `store`. */
+/** @throws QuorateError `NOT_A_MEMBER` once removed; `TIMEOUT` after a sleep; kind `store`. */
 export async function recoverQuorum(
   options: QuorumRecoveryOptions,
   { newLogin = false, preview }: CommandArgument<"recover">,
 ): Promise<RecoverPreview> {
-  const findings = await previewOf(options)
-  if (!preview && findings.type === "possible") rewriteLog(options, newLogin)
+  const { isRemoved, rejoin, storageWitness, views } = options
+  if (isRemoved()) throw deviceRemovedError()
+  // This comes first, because the survey asks a storage witness only if its object is loaded.
+  const confirmation = await views.confirm()
+  const [answers, stored = null] = await Promise.all([
+    rejoin.survey.ask(),
+    storageWitness?.storedLog(),
+  ])
+  if (isRemoved()) throw deviceRemovedError()
+  // A member that has stopped reaches no peer, even if they all run.
+  if (options.storage.failure !== null) throw options.storage.failure
+  const source = recoverySource(options, stored)
+  const findings = { ...previewOf(options, confirmation, answers), holder: source.holder }
+  if (!preview && findings.type === "possible") rewriteLog(options, confirmation, source, newLogin)
   return findings
 }
 
-async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview> {
-  const { isRemoved, rejoin, runner, self, stateMachine, trust, views } = options
-  if (isRemoved()) throw deviceRemovedError()
+function previewOf(
+  { rejoin, runner, self, trust, views }: QuorumRecoveryOptions,
+  confirmation: Confirmation,
+  answers: ReadonlyMap<MemberId, SurveyResponse>,
+): Omit<RecoverPreview, "holder"> {
   const { survey, waitsToRejoin } = rejoin
-  const answers = await survey.ask()
-  // A member that has stopped reaches no peer, even if they all run.
-  if (options.storage.failure !== null) throw options.storage.failure
-  const { lock } = stateMachine.state
   // Without a quorum, the admissions after the last snapshot aren't applied.
   const { members } = views.written().state
   const { voters } = runner.status.config
@@ -85,7 +98,7 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
   const haveAnswered = isQuorum(voters, (id) => answers.has(id) || (id === self && !waitsToRejoin))
   // A longer log may have other voters, so only a commit shows that these can still decide.
   const mayHaveChanged = !waitsToRejoin && isFurther(best, own)
-  const hasQuorum = haveAnswered && (!mayHaveChanged || (await views.tryConfirm()))
+  const hasQuorum = confirmation.hasQuorum || (haveAnswered && !mayHaveChanged)
   // A device that joined while this one was away has the login, and would lose it.
   const caller = trust.unknownPeers.callers.find(
     (id) => !waitsToRejoin || answers.get(id)?.isFull !== false,
@@ -101,19 +114,20 @@ async function previewOf(options: QuorumRecoveryOptions): Promise<RecoverPreview
         : isFull(self)
           ? "possible"
           : "incapable"
-  const holder = lock?.holder ?? null
   const furthest = type === "elsewhere" && caller !== undefined ? caller : best.id
-  return { type, survivors, best: furthest, holder: holder === self ? null : holder }
+  return { type, survivors, best: furthest }
 }
 
 /** Replaces this member's log. No input may reach the old log after this. */
-function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void {
-  const { admissions, random, rejoin, self, server, storage, views } = options
-  const disk = storage.load()
-  if (disk === null) throw new QuorateError("STORE_UNUSABLE", "store", "the store is empty")
-  // This includes entries that may not be committed, because the lost members may have committed
-  // them.
-  const whole = views.written()
+function rewriteLog(
+  options: QuorumRecoveryOptions,
+  confirmation: Confirmation,
+  { disk, isOutdated, whole }: RecoverySource,
+  newLogin: boolean,
+): void {
+  const { admissions, random, rejoin, self, server } = options
+  if (confirmation.isExpired)
+    throw retryableError("TIMEOUT", "the search for the other members took too long", "try again")
   const me = findMemberById(whole.state, self)
   if (me === undefined) throw deviceRemovedError()
   const { incarnation: oldIncarnation, oldDisk, waitsToRejoin } = rejoin
@@ -126,8 +140,8 @@ function rewriteLog(options: QuorumRecoveryOptions, awaitsLogin: boolean): void 
       whole.state.keys.length === 0
         ? []
         : wrapKeysForNewMember(whole.state, whole.secrets.keyring, { ...me, id }),
-    isRestored: oldDisk.hasLostLog || waitsToRejoin,
-    awaitsLogin,
+    isRestored: oldDisk.hasLostLog || waitsToRejoin || isOutdated,
+    awaitsLogin: newLogin || isOutdated,
     isStricterThanLog: whole.isStricterThanLog,
     atMs: server.nowMs(),
   })
@@ -167,14 +181,6 @@ function diskOf(before: PersistedState, state: ClusterState, id: MemberId): Pers
   const config = { voters: [id], learners: learners.toSorted() }
   const snapshot = { index, term, config, data: encodeState(state) }
   return { hard: { term, votedFor: null }, snapshot, entries: [] }
-}
-
-/**
- * Compares logs as Raft does. The log whose last entry is newer has everything that was committed
- * and is in the other log.
- */
-function isFurther(a: RespondingMember, b: RespondingMember): boolean {
-  return a.term > b.term || (a.term === b.term && a.index > b.index)
 }
 
 function furthestFirst(a: RespondingMember, b: RespondingMember): number {

@@ -43,7 +43,7 @@ const TRIES = 5
  *   `NO_QUORUM`.
  */
 export async function remove(
-  { crypto, proposals, stateMachine, voting }: RemovalOptions,
+  { crypto, proposals, stateMachine, voting: { requests } }: RemovalOptions,
   id: MemberId,
   holderIsGone: boolean,
 ): Promise<void> {
@@ -55,9 +55,11 @@ export async function remove(
     throwIfForbiddenHere("remove it", stateMachine.devices())
     if (isRemovalRisky(stateMachine.planned(), toRemove.id) && !holderIsGone)
       throw mayRefresh(toRemove.name)
-    if (tries === 0 && voting.requests.mayDrop(toRemove.id)) await voting.requests.drop(toRemove.id)
+    const hasWeightedVote = requests.mayDrop(toRemove.id)
+    if (tries === 0 && hasWeightedVote) await requests.drop(toRemove.id)
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
     const verdict = await proposals.submit(entry)
+    if (hasWeightedVote) await requests.settled(toRemove.id)
     if (verdict.type === "applied") return
     // The member took the refresh lock while the removal was on its way.
     if (verdict.refusal === "holds-lock") throw mayRefresh(toRemove.name)

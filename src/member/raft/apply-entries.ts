@@ -15,6 +15,7 @@ import type { Peers } from "./peers.ts"
 import type { Proposals, Proposer } from "./proposals.ts"
 import type { RaftRunner } from "./runner.ts"
 import type { Snapshots } from "./snapshots.ts"
+import type { Voting } from "./voters.ts"
 
 export interface EntryApplierOptions {
   readonly addressBook: AddressBook
@@ -27,6 +28,7 @@ export interface EntryApplierOptions {
   readonly runner: RaftRunner
   readonly snapshots: Snapshots
   readonly stateMachine: StateMachine
+  readonly voting: Voting
 }
 
 export class EntryApplier {
@@ -97,7 +99,7 @@ export class EntryApplier {
 
   apply(entry: Entry): void {
     const { addressBook, backlog, listener, proposals, proposer } = this.#options
-    const { runner, snapshots, stateMachine } = this.#options
+    const { runner, snapshots, stateMachine, voting } = this.#options
     // Checked first, so that no decision follows from a state that the others do not have.
     if (entry.type === "app") stateMachine.checkLevel(entry)
     const before = stateMachine.state
@@ -115,6 +117,7 @@ export class EntryApplier {
       if (applied !== null) {
         addressBook.updateTransport(stateMachine.state, entry.index)
         listener.applied(applied, proposer.isOurs(entry.id))
+        voting.requests.applied(applied)
         proposals.applied(entry.id, applied.verdict)
         this.currentPairChanged()
       }

@@ -14,6 +14,7 @@ import type { Clock } from "../../core/ports/clock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import { CONFIRM_OPTIONAL_MS } from "../../core/refresh/timings.ts"
+import type { PersistedState } from "../../core/raft/types.ts"
 import type { ClusterState } from "../../core/refresh/types.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { StorageWitnessLink } from "../types.ts"
@@ -56,10 +57,10 @@ export class LogViews {
    * After a start, a member applies the entries that follow its snapshot only once it has a leader.
    * This view has them at once.
    *
+   * @param disk another log than this member's, such as that of the storage witness.
    * @throws QuorateError kind `store`.
    */
-  written(): StateMachine {
-    const disk = this.#options.storage.load()
+  written(disk: PersistedState | null = this.#options.storage.load()): StateMachine {
     const stateMachine = this.#options.emptyStateMachine()
     stateMachine.restore(disk?.snapshot.data ?? new Uint8Array())
     for (const entry of disk?.entries ?? []) if (entry.type === "app") stateMachine.apply(entry)

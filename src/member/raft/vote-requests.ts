@@ -6,11 +6,12 @@
 
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Transport, WireMessage } from "../../core/ports/transport.ts"
-import { isWeighted } from "../../core/raft/quorum.ts"
+import { isQuorum, isWeighted } from "../../core/raft/quorum.ts"
 import { BARRIER } from "../../core/refresh/barrier.ts"
-import { isFullMember } from "../../core/refresh/state/members.ts"
+import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
+import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
-import type { StateMachine } from "../state/state-machine.ts"
+import type { AppliedEntry, StateMachine } from "../state/state-machine.ts"
 import type { Peers } from "./peers.ts"
 import type { Proposals, Proposer } from "./proposals.ts"
 import type { RaftRunner } from "./runner.ts"
@@ -38,6 +39,8 @@ export class VoteRequests {
   readonly #options: VoteRequestsOptions
   readonly #announced = new Map<MemberId, StorageVote>()
   readonly #droppedUntilMs = new Map<MemberId, number>()
+  /** The devices whose removal was refused, and that get their vote back even if absent. */
+  readonly #restoredUntilMs = new Map<MemberId, number>()
   /** The devices for whose vote a removal on this member is waiting. */
   readonly #dropping = new Set<MemberId>()
 
@@ -47,7 +50,8 @@ export class VoteRequests {
 
   /** A device gets a vote only while it can use the storage, but keeps it during an outage. */
   wantsVote(id: MemberId): boolean {
-    return this.#votes(id) ? this.#announced.get(id)?.isWanted === true : this.usesStorage(id)
+    if (this.#votes(id)) return this.#announced.get(id)?.isWanted === true
+    return this.usesStorage(id) || this.#isRestored(id)
   }
 
   /** True if the device has opted in, and can run the storage witness for itself. */
@@ -61,6 +65,24 @@ export class VoteRequests {
     return this.#options.clock.nowMs() < (this.#droppedUntilMs.get(id) ?? -Infinity)
   }
 
+  #isRestored(id: MemberId): boolean {
+    return this.#options.clock.nowMs() < (this.#restoredUntilMs.get(id) ?? -Infinity)
+  }
+
+  /** True if a leader has yet to take this device's vote, or to give it back. */
+  isPending(id: MemberId): boolean {
+    if (wasRemoved(this.#options.stateMachine.state, id)) return this.#votes(id)
+    return this.#votes(id) ? this.isDropped(id) : this.#isRestored(id)
+  }
+
+  /** A device that has taken the refresh lock needs its vote to commit the result. */
+  applied({ entry, verdict }: AppliedEntry): void {
+    if (entry.type !== "remove" || !this.isDropped(entry.member)) return
+    if (verdict.type !== "ignored" || verdict.refusal !== "holds-lock") return
+    this.#droppedUntilMs.delete(entry.member)
+    this.#restoredUntilMs.set(entry.member, this.#options.clock.nowMs() + DROPPED_MS)
+  }
+
   /** Called by this device's storage witness after each of its steps. */
   announce(isWanted: boolean, canUse: boolean): void {
     const isUsable = isWanted && canUse
@@ -71,19 +93,30 @@ export class VoteRequests {
 
   /**
    * Has a device's vote taken before its removal. It stops once it is removed, and the others would
-   * then have no quorum without the storage. Never rejects: if this takes too long, the removal
-   * matters more, and the next leader takes the vote.
+   * then have no quorum without the storage. If they need the storage anyway, the device votes until
+   * it is removed. Never rejects: if this takes too long, the removal matters more, and the next
+   * leader takes the vote.
    */
   async drop(id: MemberId): Promise<void> {
-    const { proposals, runner } = this.#options
+    const { peers, runner, self } = this.#options
+    const isPresent = (one: MemberId): boolean =>
+      !isStorageWitness(one) && (one === self || peers.isConnected(one))
+    if (!isQuorum(runner.status.config.voters, isPresent)) return
     this.#dropping.add(id)
     this.#tellAll({ type: "drop-vote", id })
+    await this.settled(id)
+    this.#dropping.delete(id)
+  }
+
+  /** Waits until no change of the device's vote is pending. Never rejects. */
+  async settled(id: MemberId): Promise<void> {
+    const { proposals, runner } = this.#options
     const isDone = (): boolean => {
       const { commit, config, lastIndex } = runner.status
-      return !this.#votes(id) && config.voters.length % 2 === 1 && commit === lastIndex
+      const isComplete = config.voters.length % 2 === 1 && commit === lastIndex
+      return isComplete && !this.isPending(id)
     }
     await proposals.until(isDone, DROP_MS).catch(() => {})
-    this.#dropping.delete(id)
   }
 
   /** The peer may run another program than before. */
@@ -103,6 +136,7 @@ export class VoteRequests {
       if (this.usesStorage(from) && !this.#votes(from)) this.#testStorage()
     } else if (this.#isBesideStorage(request.id)) {
       // The vote may be gone already, and this member must not give it back if it leads next.
+      this.#restoredUntilMs.delete(request.id)
       this.#droppedUntilMs.set(request.id, clock.nowMs() + DROPPED_MS)
       this.#testStorage()
     }

@@ -13,10 +13,12 @@ import { RaftCore } from "../../core/raft/raft.ts"
 import type { Config, Input, RaftMessage, RaftStatus, Snapshot } from "../../core/raft/types.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import type { WitnessImage } from "../../io/wire/witness-object.ts"
+import type { Departures } from "../raft/departures.ts"
 import type { MemberOptions, RaftTiming } from "../types.ts"
 
 export interface ReplicaOptions {
   readonly clock: Clock
+  readonly departures: Pick<Departures, "mayAppend">
   readonly raft: RaftTiming
   readonly random: Random
   /** The device that runs the witness. */
@@ -46,13 +48,15 @@ export class Replica {
   /** @throws InvariantError if no Raft node can have written the image. */
   constructor(
     { disk, ledTerm, witness }: WitnessImage,
-    { clock, raft, random, self }: ReplicaOptions,
+    { clock, departures, raft, random, self }: ReplicaOptions,
   ) {
     this.id = witness
     this.#device = self
     this.#clock = clock
     this.#state = { disk, ledTerm }
-    this.#core = RaftCore.open(disk, { ...raft, self: witness }, random, clock.nowMs())
+    const mayAppend = (data: Uint8Array, config: Config): boolean =>
+      departures.mayAppend(data, config, this.#state.disk)
+    this.#core = RaftCore.open(disk, { ...raft, mayAppend, self: witness }, random, clock.nowMs())
     const { config, lastIndex } = this.status
     this.loadedIndex = lastIndex
     // With a learner it could commit nothing, but would collect that device's proposals.

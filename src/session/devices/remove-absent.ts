@@ -12,22 +12,10 @@ import { waitUntil } from "../status/wait-for-status.ts"
 /** How long the member may take to restart under its new ID, in ms. */
 const RESTART_MS = 30_000
 
-/** Returns the devices that would get the login, although they didn't take part in the recovery. */
-function absentDevices(
-  { survivors }: RecoverPreview,
-  { members }: ClusterStatus,
-): ClusterStatus["members"] {
-  const present = new Set(survivors.map(({ id }) => publicKeyFromMemberId(id)))
-  return members.filter(
-    ({ capability, connected, id }) =>
-      capability !== "witness" && !connected && !present.has(publicKeyFromMemberId(id)),
-  )
-}
-
 /** @param before the status before the recovery. */
 export async function removeAbsent(
   coordinator: Coordinator,
-  recovery: RecoverPreview,
+  { survivors }: RecoverPreview,
   before: ClusterStatus,
   { keep, newLogin = false }: RecoverOptions,
   signal: AbortSignal,
@@ -35,16 +23,19 @@ export async function removeAbsent(
   // A backup still lists the devices that were removed after it was made.
   const isRestored = before.cause === "restored" || before.restoredFrom !== undefined
   if (keep === undefined && !(newLogin && isRestored)) return
-  const kept = new Set(keep?.map(publicKeyFromMemberId))
-  const unwanted = absentDevices(recovery, before).filter(
-    ({ id }) => !kept.has(publicKeyFromMemberId(id)),
-  )
-  if (unwanted.length === 0) return
   const hasRestarted = ({ leader }: ClusterStatus): boolean =>
     leader !== null && !before.members.some(({ id }) => id === leader)
   if (!(await waitUntil(coordinator, signal, RESTART_MS, hasRestarted))) {
     const message = "the login was recovered, but the absent devices are not removed yet"
     throw retryableError("TIMEOUT", message, "remove them before you log in again")
   }
+  const present = [...survivors, ...before.members.filter(({ connected }) => connected)]
+  const kept = new Set([...(keep ?? []), ...present.map(({ id }) => id)].map(publicKeyFromMemberId))
+  // A recovery from the log of the storage witness may have other members than `before`.
+  const unwanted = coordinator
+    .status()
+    .members.filter(
+      ({ capability, id }) => capability !== "witness" && !kept.has(publicKeyFromMemberId(id)),
+    )
   for (const { id } of unwanted) await coordinator.run("remove", { member: id, holderIsGone: true })
 }
