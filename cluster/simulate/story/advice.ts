@@ -105,7 +105,6 @@ async function recover(options: AdviceOptions, member: SimulatedMember): Promise
     if (coordinator === null) return
     type = (await coordinator.run("recover", { preview: true })).type
     if (type !== "possible") return
-    record.recovers()
     await coordinator.run("recover", { preview: false, newLogin: true })
   }
   world.ask(() => run().catch((error) => record.failed("recovery", error)))

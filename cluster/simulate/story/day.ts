@@ -153,12 +153,10 @@ export class Day {
   }
 
   takeOver(member: SimulatedMember): Promise<void> {
-    this.record.takesOver(member)
     return this.ask(member, (one) => one.takeOver(false))
   }
 
   async recover(member: SimulatedMember, newLogin: boolean): Promise<void> {
-    this.record.recovers()
     await this.ask(member, (one) => one.run("recover", { preview: false, newLogin }))
     await this.until("it goes on", () => this.at(member).status().quorum)
   }
@@ -170,7 +168,6 @@ export class Day {
     const id =
       members.find((one) => publicKeyFromMemberId(one.id) === publicKeyFromMemberId(device.id))
         ?.id ?? device.id
-    this.record.exceptions.giveUp(device.id)
     return this.ask(by, (one) => one.remove(id, true))
   }
 

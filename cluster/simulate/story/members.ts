@@ -8,7 +8,6 @@ import { seedOf, type Random, seededRandom } from "../../../src/core/base/random
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import { pick } from "../world/pick.ts"
 import { nameOf } from "./invariants.ts"
-import type { StoryRecord } from "./record.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 
@@ -18,7 +17,6 @@ export interface SimulatedMembersOptions {
   readonly note: (line: string) => void
   /** Carries out a command of the user, and notes why it failed. */
   readonly ask: (what: string, act: () => Promise<void>) => void
-  readonly record: StoryRecord
 }
 
 /** What new devices may do. Most are ordinary devices. A few may only use tokens or only vote. */
@@ -124,7 +122,6 @@ export class SimulatedMembers {
       `a person removes ${nameOf(other)} at ${nameOf(member)}, gone: ${holderIsGone}`,
     )
     this.#gone.add(other)
-    if (holderIsGone) this.#options.record.exceptions.giveUp(other.id)
     this.#options.ask("removal", () => coordinator.remove(other.id, holderIsGone))
     return true
   }

@@ -12,7 +12,7 @@ import { isOlder, isSameVersion, type TokenVersion } from "../../../src/core/ref
 import { refreshTokenOf } from "../world/server.ts"
 import type { Sending, SimulatedMember } from "../world/watch.ts"
 import type { Checking } from "./checking.ts"
-import type { Risk } from "./exceptions.ts"
+import type { Exception, Risk } from "./exceptions.ts"
 import {
   haveSameVersion,
   isAlone,
@@ -28,7 +28,13 @@ export interface Recorded extends TokenVersion {
   readonly refreshToken: string
   /** The request that brought it. */
   readonly request: Sending
+  readonly atMs: number
+  /** True if its login has ended long after its member could have committed it. */
+  isOverdue: boolean
 }
+
+/** A member with a quorum in reach commits its pair well within this time. */
+const COMMITTED_MS = 120_000
 
 export class Pairs {
   /** The newest committed pair that any member was seen to use. */
@@ -78,16 +84,20 @@ export class Pairs {
   recorded(request: Sending, refreshToken: string): void {
     const { epoch, generation } = request.key
     this.#received.delete(request)
-    this.#recorded.push({ epoch, generation: generation + 1, refreshToken, request })
+    const atMs = this.#checking.world().scheduler.nowMs
+    const pair = { epoch, generation: generation + 1, refreshToken, request }
+    this.#recorded.push({ ...pair, atMs, isOverdue: false })
   }
 
   /** The log has a pair with the version of the member's current one. */
-  committed(coordinator: Coordinator, version: TokenVersion): void {
+  committed(member: SimulatedMember, coordinator: Coordinator, version: TokenVersion): void {
     const token = coordinator.token()
     const refreshToken = refreshTokenOf(newestAccessToken(token))
     if (token !== null && !this.#committed.has(refreshToken) && !isFull(coordinator)) return
     if (coordinator.status().leader === null && this.#isRival(refreshToken, version)) return
     if (token !== null) this.#committed.set(refreshToken, version)
+    this.reached(version.epoch)
+    if (isOlder(this.newest, version)) this.#requests.committed(member, version)
     this.newest = newerOf(this.newest, version)
   }
 
@@ -103,7 +113,20 @@ export class Pairs {
 
   /** A member knows of this epoch, so all earlier logins are over. */
   reached(epoch: number): void {
-    this.newest = newerOf(this.newest, { epoch, generation: 0 })
+    if (epoch <= this.newest.epoch) return
+    for (const pair of this.#recorded) pair.isOverdue ||= this.#isOverdue(pair)
+    this.newest = { epoch, generation: 0 }
+  }
+
+  /** True for a working successor of the log's pair that its member has long been able to commit. */
+  #isOverdue({ atMs, refreshToken, request }: Recorded): boolean {
+    const { quorums, world } = this.#checking
+    const { member } = request
+    const isNext =
+      isSameVersion(request.key, this.newest) && this.#committed.has(request.refreshToken)
+    if (!isNext || !world().server.isCurrent(refreshToken)) return false
+    const isOld = world().scheduler.nowMs - atMs > COMMITTED_MS
+    return isOld && quorums.hasHad(member, COMMITTED_MS)
   }
 
   disowns(family: number): void {
@@ -126,6 +149,7 @@ export class Pairs {
 
   /** A restored sole voter may have been the only member that could open the newest pairs. */
   forgetLog(): void {
+    this.#requests.forgetLog()
     const { exceptions, log, world } = this.#checking
     const full = world().members.filter(({ coordinator }) => isFull(coordinator))
     const lost = [...this.#committed].filter(
@@ -171,9 +195,10 @@ export class Pairs {
       ![...this.#received.values()].includes(current)
     if (isLost) return exceptions.use("lost response")
     const requests = this.#requests.with(replayed).filter(({ fate }) => fate !== "unspent")
-    // If the token was sent only once, a second use of its parent has replaced it.
-    const risk = (): Risk | null =>
-      requests.length > 1 ? exceptions.riskAmong(requests) : this.#riskOf(replayed)
+    // If no request has used the token, a second use of its parent has replaced it.
+    const isUsed = requests.some(({ effect }) => effect === "used the token")
+    const risk = (): Exception | null =>
+      isUsed ? exceptions.forRevocation(requests) : this.#riskOf(replayed)
     complain(
       exceptions.unless(`a second use revoked the family of ${current}, which was recorded`, risk),
     )

@@ -92,6 +92,8 @@ export interface SimulatedNetwork {
    * null if it wouldn't now.
    */
   reachableSinceMs(from: MemberId, to: MemberId): number | null
+  /** Returns the time of the member's last {@link SimulatedNetwork.resume}, or 0. */
+  awakeSinceMs(id: MemberId): number
   readonly counts: NetworkCounts
 }
 
@@ -281,7 +283,11 @@ class Network implements SimulatedNetwork {
   reachableSinceMs(from: MemberId, to: MemberId): number | null {
     const isPrompt = isFaultless(this.#faults) && !this.#suspended.has(to)
     if (!isPrompt || !this.#connected(from, to)) return null
-    return Math.max(this.#changedAtMs, this.#awakeSinceMs.get(to) ?? 0)
+    return Math.max(this.#changedAtMs, this.awakeSinceMs(to))
+  }
+
+  awakeSinceMs(id: MemberId): number {
+    return this.#awakeSinceMs.get(id) ?? 0
   }
 
   #send(node: Node, to: MemberId, message: WireMessage): void {

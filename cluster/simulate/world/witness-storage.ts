@@ -37,6 +37,8 @@ export interface StoredObject extends ObjectVersion {
 type Place = "elsewhere" | "object"
 
 const LATE_MS = 20_000
+/** A member may give up on calls that take longer. */
+const PROMPT_MS = 4_000
 
 export class SimulatedStorage {
   readonly counts = { reads: 0, writes: 0, conflicts: 0, witnesses: 0, bytesMax: 0 }
@@ -66,17 +68,31 @@ export class SimulatedStorage {
   readonly #world: ProfileWorld
   readonly #newProfile: () => SimulatedMember
   readonly #witnesses = new Map<MemberId, SimulatedMember>()
+  /** When each member's last failed or slow call ended. Absent if it doesn't use this storage. */
+  readonly #troubleMs = new Map<SimulatedMember, number>()
 
   constructor(world: ProfileWorld, newProfile: () => SimulatedMember) {
     this.#world = world
     this.#newProfile = newProfile
   }
 
+  /** True if the member has the URL, and none of its calls since then has failed or been slow. */
+  hasServed(member: SimulatedMember, sinceMs: number): boolean {
+    const isCutOff = this.#isCutOff(member) || this.losesSwaps || member.program !== TODAY
+    return !isCutOff && (this.#troubleMs.get(member) ?? Infinity) < sinceMs
+  }
+
+  #isCutOff(member: SimulatedMember): boolean {
+    return member.offline || this.unreachableFrom.has(member)
+  }
+
   /** Returns the options with which the member runs the witness. */
   extend(member: SimulatedMember, options: ClusterCoordinatorOptions): ClusterCoordinatorOptions {
+    this.#troubleMs.delete(member)
     if (!this.isConfigured(member)) return options
     if (this.wantsVote(member)) writeNote(options.storage, { wantsVote: true })
     const place = this.haveOtherUrl.has(member) ? "elsewhere" : "object"
+    if (place === "object") this.#troubleMs.set(member, -Infinity)
     const extended = withStorageWitness(
       { ...options, release: TODAY.version },
       this.#storageOf(member, options, place),
@@ -112,8 +128,7 @@ export class SimulatedStorage {
     act: () => T,
   ): Promise<T> {
     const { scheduler } = this.#world
-    const isCutOff = member.offline || this.unreachableFrom.has(member)
-    const fault = isCutOff ? "request lost" : this.fault()
+    const fault = this.#isCutOff(member) ? "request lost" : this.fault()
     const halfMs = ((call === "write" ? this.writeMs : null) ?? this.callMs) / 2
     return new Promise((resolve, reject) => {
       const respond = (afterMs: number, settle: () => void): void =>
@@ -122,6 +137,9 @@ export class SimulatedStorage {
           this.#world.stir()
         })
       const refusal = this.refusal(call)
+      const isTrouble = (refusal ?? fault) !== null || 2 * halfMs > PROMPT_MS
+      if (isTrouble && this.#troubleMs.has(member))
+        this.#troubleMs.set(member, scheduler.nowMs + 2 * halfMs)
       if (refusal !== null) return respond(2 * halfMs, () => reject(refusal))
       if (fault !== null) respond(2 * halfMs, () => reject(new StorageError("unreachable", fault)))
       if (fault === "request lost") return
