@@ -161,18 +161,9 @@ export function loginStage(
   view: LoginView,
   isThere: (id: MemberId) => boolean,
   lastResort: LastResort,
-): Pick<
-  StageInput,
-  | "heldUntilMs"
-  | "lacksAccessToken"
-  | "mayResend"
-  | "needsRefresh"
-  | "takeoverFromMs"
-  | "trouble"
-  | "wallMs"
-> {
+): Omit<StageInput, "caughtUp" | "quorum" | "reachable" | "state" | "stopped"> {
   const { at, planner, stateMachine } = view
-  const heldMs = planner.heldUntil(at)
+  const hold = planner.hold(at)
   const resendAtMs = inDoubtResendAtMs(view, isThere, lastResort)
   const resendMs = resendAtMs === null ? null : at.wall + resendAtMs - at.now
   const lock = planner.isSending ? null : planner.stateWithOwnDates(at).lock
@@ -181,7 +172,9 @@ export function loginStage(
     wallMs: at.wall,
     needsRefresh: planner.needsRefresh,
     lacksAccessToken: lacksAccessToken(stateMachine.tokens.current),
-    heldUntilMs: heldMs === null ? null : at.wall + heldMs - at.now,
+    heldUntilMs: hold && at.wall + hold.untilMs - at.now,
+    isHeldByFailure: hold?.reason === "failure" || planner.waitsForConnection,
+    unconfirmedSinceMs: at.wall + planner.unconfirmedSinceMs - at.now,
     mayResend: resendMs !== null,
     takeoverFromMs: (lock && takeoverFromMs(lock, resendMs, at.wall)) ?? undefined,
   }

@@ -18,9 +18,9 @@ function shown(...reports: readonly (readonly [number, Partial<ClusterStatus>])[
 
 test("an election doesn't replace the cause on the screen, but a lasting loss of the quorum does", () => {
   const busy = { cause: "http_503", quorum: true }
-  const alone = { cause: "no_quorum", noQuorumSince: 41_000 }
+  const lost = { cause: "no_quorum", noQuorumSince: 41_000 }
 
-  expect(shown([0, busy], [40, busy], [41, alone], [46, alone], [71, alone])).toEqual([
+  expect(shown([0, busy], [40, busy], [41, lost], [46, lost], [71, lost])).toEqual([
     "retrying http_503 brief",
     "connecting http_503 long",
     "connecting http_503",
@@ -29,29 +29,45 @@ test("an election doesn't replace the cause on the screen, but a lasting loss of
   ])
 })
 
-test("an old rejection in the log is shown only once this device's attempt has failed too", () => {
-  const rejected = { cause: "invalid_client", quorum: true }
+const alone = { cause: "no_quorum" }
 
-  expect(
-    shown(
-      [0, { cause: "no_quorum" }],
-      [1, { ...rejected, nextAttemptAt: 1_100 }],
-      [1, rejected],
-      [1, { ...rejected, holder: "a" }],
-      [2, rejected],
-    ),
-  ).toEqual([
-    "retrying no_quorum brief",
-    "retrying token_pending brief",
-    "retrying token_pending brief",
-    "retrying token_pending brief",
-    "connecting invalid_client",
-  ])
+test.each<[Partial<ClusterStatus>, number]>([
+  [{ cause: "found_unsent" }, 2],
+  [{ cause: "starting", standby: "needed" }, 5],
+  [{ cause: "host_lost" }, 14],
+  [{ cause: "invalid_client" }, 0],
+  [{ cause: "logged_out", stage: "relogin" }, 0],
+  [{ cause: null, stage: "ready" }, 0],
+])("%j replaces a banner after %i s", (next, seconds) => {
+  const reports = Array.from({ length: 20 }, (_, at) => [21 + at, next] as const)
+
+  const later = shown([0, alone], [20, alone], ...reports).slice(2)
+
+  expect(later.findIndex((one) => !one.includes("no_quorum"))).toBe(seconds)
+})
+
+test("a banner that explains nothing gives way at once", () => {
+  const pending = { cause: "token_pending" }
+
+  expect(shown([0, pending], [14, pending], [15, { cause: "holder_away" }]).at(-1)).toBe(
+    "connecting holder_away",
+  )
+})
+
+test("a call keeps its banner up until it ends, whatever the member reports", () => {
+  const scheduler = virtualScheduler()
+  const user = new UserStatus(memberClock(scheduler, { wallOffsetMs: 0 }))
+  const ready: ClusterStatus = { ...INITIAL_CLUSTER_STATUS, stage: "ready", cause: null }
+  const end = user.addCall()
+  scheduler.runFor(20_000)
+  user.of({ ...INITIAL_CLUSTER_STATUS, ...alone })
+
+  expect(user.of(ready)).toMatchObject({ stage: "connecting", cause: "no_quorum" })
+  end()
+  expect(user.of(ready)).toEqual(ready)
 })
 
 test("a wait doesn't begin again under the next primary process", () => {
-  const alone = { cause: "no_quorum" }
-
   const last = shown(
     [0, alone],
     [20, alone],

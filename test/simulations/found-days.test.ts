@@ -12,6 +12,20 @@ const DAYS: Readonly<Record<string, string>> = {
     "m1 meets a lost response, m0 logs in, m1 needs a token",
   "an old rejection isn't shown while the next attempt begins":
     "seed 5176, m0 follows the advice, m0 logs in, m1 restarts, m1 shuts down, m0 logs in, the storage is back, m0 meets a CDN's challenge, m1 follows the advice, five minutes pass, the storage is back, m1 needs a token",
+  "a device that wakes without its storage doesn't give up on a refresh that has ended":
+    "fast storage, m0 meets a 502, m1 needs a token, all sleep for three months, m0 loses a replaceable peer, m1 logs in after a denial by the storage",
+  "a rejection from months ago isn't shown after a boot":
+    "m1 needs a token at once, m1 is killed during a refresh, m0 meets invalid_dpop_proof, two months pass, m1 loses power",
+  "a logout stays on the screen while the device catches up":
+    "seed 1100226, three computers, no storage, m0 logs out, m2 is updated with a scope, two months pass, m0 forces a refresh, m0 restarts, m0 follows the advice",
+  "a device keeps asking for the new server's login when it loses its quorum":
+    "m1 comes home, all sleep for three months, m0 is updated with another server, m0 comes home, the storage fails, m1 is reinstalled",
+  "a banner stays until the waiting caller has its token":
+    "seed 701136, three computers, fast storage, m0 follows the advice, m2 logs out offline and shuts down, two hours pass, m1 waits through 40 s without the storage",
+  "the causes that a returning quorum passes through aren't shown":
+    "seed 702599, three computers, fast storage, the storage fails, m1 loses power before the response, two months pass, m2 logs out and revokes, m0 waits through 40 s without the storage",
+  "a device's own logout stays on the screen when its peers return after months":
+    "seed 803508, three computers, no storage, m2 waits through 15 s without the server, m0 logs out offline and shuts down, m1 loses power, m0 logs in, m1 meets an empty response, m2 hands over to its successor, m0 is updated with a scope, m0 logs out, two months pass, m0 follows the advice",
   "a device that loses the race for the lock soon reads the result":
     "seed 5187, one grant, revokes previous, revokes families, m0 waits through 40 s without the storage, m1 loses power before the response, m1 follows the advice, m0 meets invalid_dpop_proof, m1 needs a token, m1 loses power with a new token, m1 meets a 502, m0 logs in, m0 meets a 521, m1 waits through 100 s without the server",
   "a lock request that is lost at a wake is repeated at once":

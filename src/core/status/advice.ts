@@ -27,7 +27,7 @@ import {
   whenAlone,
 } from "./alone.ts"
 import { isFull, isVoter, mayRefresh, namesOf, otherDevices } from "./devices.ts"
-import type { Stage } from "./stage.ts"
+import { isInTrouble, type Stage } from "./stage.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
 
@@ -199,9 +199,8 @@ function stepsFor(
   ])
 }
 
-function getsTokens({ stage, standby, stopsAt }: AdviceStatus): boolean {
-  const works = stage !== "connecting" && stage !== "relogin" && stopsAt === undefined
-  return works && standby !== "needed"
+function getsTokens(status: AdviceStatus): boolean {
+  return !isInTrouble(status) && status.standby !== "needed"
 }
 
 function withStandbyLogin(status: AdviceStatus, steps: readonly Step[]): readonly Step[] {

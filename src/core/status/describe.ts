@@ -16,6 +16,7 @@ import {
   voteWarningOf,
 } from "./describe-actions.ts"
 import { isChangingVotes, mayGetVote } from "./alone.ts"
+import { isBanner, isInTrouble } from "./stage.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
 import {
   type AllStageTexts,
@@ -190,7 +191,7 @@ function bannerOf(status: StageStatus, advice: Advice, texts: PageTexts): Banner
       warning: standbyWarningOf(status, texts),
     }
   }
-  const silent = isSilent(status)
+  const silent = !isBanner(status)
   const isEnding = silent && status.stopsAt !== undefined
   const title = isEnding
     ? fill(texts.titles.ending, { time: timeText(status.stopsAt, status.since) })
@@ -204,17 +205,13 @@ function bannerOf(status: StageStatus, advice: Advice, texts: PageTexts): Banner
   }
 }
 
-function isSilent({ stage }: StageStatus): boolean {
-  return stage !== "connecting" && stage !== "relogin"
-}
-
 /** See `wait.ts`. */
 function isBrief({ waitLength }: StageStatus): boolean {
   return waitLength === "brief"
 }
 
 function showsAction(status: StageStatus): boolean {
-  return !isBrief(status) && (!isSilent(status) || status.stopsAt !== undefined)
+  return !isBrief(status) && isInTrouble(status)
 }
 
 function titleOf(status: StageStatus, advice: Advice): keyof AllStageTexts["titles"] {

@@ -11,3 +11,19 @@ export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogi
  * longer narrow a cause to its literal, which applications may rely on.
  */
 export type StageCause = string | null
+
+/** Any `ClusterStatus` fits. */
+interface Staged {
+  readonly stage: Stage
+  readonly stopsAt?: number | undefined
+}
+
+/** True if callers get no token, and the user has to see that. */
+export function isBanner({ stage }: Staged): boolean {
+  return stage === "connecting" || stage === "relogin"
+}
+
+/** True if callers get no token, or will get none after the present one. */
+export function isInTrouble(status: Staged): boolean {
+  return isBanner(status) || status.stopsAt !== undefined
+}

@@ -21,6 +21,7 @@ import { causeForDisplay } from "../refresh/failure.ts"
 import { hasKnownHistory } from "../refresh/send-count.ts"
 import { possibleTokenSenders } from "../refresh/state/members.ts"
 import { awaitsLogin } from "../refresh/state/recover.ts"
+import { lastFailureRow } from "../refresh/state/audit-log.ts"
 import { REQUEST_LIFE_MS } from "../refresh/timings.ts"
 import { permanentFailureOf } from "./fail-fast.ts"
 import type { Stage, StageCause } from "./stage.ts"
@@ -96,6 +97,12 @@ export interface StageView {
   readonly lockSinceMs: number
   /** No attempt is made before this time, in ms since 1970. Null if nothing delays the next one. */
   readonly heldUntilMs: number | null
+  /** True if the planner has named a failure as what delays the next attempt, during this wait. */
+  readonly isHeldByFailure?: boolean | undefined
+  /** True if a caller has just demanded a token, even one that the planner doesn't know yet. */
+  readonly hasCaller?: boolean | undefined
+  /** The start or wake after which no leader has confirmed the state, in ms since 1970. */
+  readonly unconfirmedSinceMs?: number | undefined
   /**
    * True if another request is planned that may resolve the in-doubt refresh
    * (`core/refresh/planner/resend-rules.ts`).
@@ -218,9 +225,22 @@ function stageAfterSilence(view: StageView, sinceMs: number): DerivedStage {
   return stageNow("connecting", isSending ? "slow_answer" : "token_pending", derived.untilMs)
 }
 
+/**
+ * A failure explains a wait only if it has delayed an attempt in that wait, or happened in it.
+ * While no token is wanted, the status keeps naming it, because nothing is about to disprove it.
+ */
+function withCurrentFailure(view: StageView): ClusterState {
+  const { hasCaller, isHeldByFailure, needsRefresh, state, wallMs, waitSinceMs = wallMs } = view
+  if (state.lastFailure === null) return state
+  const isRetried = (needsRefresh || hasCaller === true) && isHeldByFailure !== true
+  // The failure itself may have begun the wait, and its report takes a while to be committed.
+  const isOld = (lastFailureRow(state.auditLog)?.atMs ?? Infinity) < waitSinceMs - SILENT_MS
+  if (isRetried && isOld) return { ...state, lastFailure: null, misconfigured: null }
+  return { ...state, lastFailure: causeForDisplay(state.lastFailure, state.failureDetails) }
+}
+
 function stageOf(given: StageView): DerivedStage {
-  const lastFailure = causeForDisplay(given.state.lastFailure, given.state.failureDetails)
-  const view = { ...given, state: { ...given.state, lastFailure } }
+  const view = { ...given, state: withCurrentFailure(given) }
   const { state, wallMs } = view
   const { pair, lock } = state
   if (view.removed === true) return stageNow("relogin", "removed")
@@ -416,12 +436,14 @@ function stageWhileWaiting<Code extends CauseCode>(
   const { lock, pair } = view.state
   // A 401 may be spurious. So it asks for a login only if the newer pair is certainly lost.
   const isLost = lock?.doubt?.spent === true || pair === null
-  const stuckMs = (isLost ? sinceMs : Math.max(sinceMs, expiresAtMs(pair))) + STUCK_AFTER_MS
+  const fromMs = isLost ? sinceMs : Math.max(sinceMs, expiresAtMs(pair))
+  // The wait may have ended while this member was off, so that time counts only once confirmed.
+  const stuckMs = Math.max(fromMs, view.unconfirmedSinceMs ?? -Infinity) + STUCK_AFTER_MS
   if (!view.caughtUp || view.mayResend) return stageNow("connecting", cause)
   if (view.wallMs < stuckMs) return stageNow("connecting", cause, stuckMs)
   if (view.holderWillResend === true)
     return stageNow("connecting", view.quorum ? cause : "no_quorum")
-  // As after a sleep, the quorum may be about to show that the wait has long been over.
+  // An idle member hears nothing, so the quorum may be about to show that the wait is over.
   const mayLearnMore = !view.quorum && view.expectsQuorum === true
   return mayLearnMore ? stageNow("connecting", cause) : stageNow("relogin", "stuck")
 }

@@ -55,11 +55,6 @@ export function mayPassByItself(status: StageStatus): boolean {
   return TRANSIENT.has(reason) && TRANSIENT_STORAGE.has(storageProblem)
 }
 
-/** True if callers get no token, or will get none after the present one. */
-export function isInTrouble({ stage, stopsAt }: Pick<StageStatus, "stage" | "stopsAt">): boolean {
-  return stage === "connecting" || stage === "relogin" || stopsAt !== undefined
-}
-
 /** Returns the status for the user of an application, when its trouble has lasted `waitedMs`. */
 export function statusAfter<T extends StageStatus>(status: T, waitedMs: number): T {
   if (waitedMs >= LONG_WAIT_MS) return { ...status, waitLength: "long" }

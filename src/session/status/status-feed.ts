@@ -7,8 +7,8 @@
 import { Announcer } from "../../core/base/announcer.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator, CoordinatorEvent } from "../../core/ports/coordinator.ts"
-import { isSameStage, isStatusNews } from "../../core/status/compare.ts"
-import { OpenCalls } from "./open-calls.ts"
+import { isStatusNews } from "../../core/status/compare.ts"
+import { SILENT_MS } from "../../core/status/wait.ts"
 import { UserStatus } from "./user-status.ts"
 
 /**
@@ -16,11 +16,6 @@ import { UserStatus } from "./user-status.ts"
  * refresh may be such a change, and a look after each one would delay the token.
  */
 const LOOK_AFTER_MS = 50
-/**
- * A member reports a lasting `relogin` within half of this time, in ms. It doesn't repeat that if
- * another part has reported a passing stage since.
- */
-const UNREPORTED_MS = 500
 
 interface StatusSource {
   readonly clock: Clock
@@ -34,23 +29,17 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   /** Callers get a copy, because one that sorts `members` in place would make it look changed. */
   #snapshot: { readonly read: ClusterStatus; readonly given: ClusterStatus } | null = null
   #announced: ClusterStatus | null = null
-  /** The status in the coordinator's last event. */
-  #reported: ClusterStatus | null = null
-  /** From when a `relogin` that no event has reported is announced. Null if there is none. */
-  #lastingAtMs: number | null = null
   /** False until subscribers have had an event. They may wait for the first stage. */
   #hasAnnounced = false
   #nextLook: { readonly atMs: number; readonly cancel: () => void } | null = null
   #unwatch: (() => void) | undefined
-  readonly #forUser: UserStatus | null
-  readonly #calls: OpenCalls
+  readonly #forUser: UserStatus
   #isClosed = false
 
   constructor(source: StatusSource) {
     super()
     this.#source = source
-    this.#calls = new OpenCalls(source.clock)
-    this.#forUser = source.explainsAtOnce === true ? null : new UserStatus(source.clock)
+    this.#forUser = new UserStatus(source.clock, source.explainsAtOnce)
   }
 
   current(): ClusterStatus {
@@ -82,7 +71,6 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     const { cause, quorum } = event.status
     const isPassing = cause === "starting" && (quorum || this.#announced?.stage === "relogin")
     if (isPassing && this.#hasAnnounced) return this.#lookIn(LOOK_AFTER_MS)
-    this.#reported = event.status
     const status = this.#read(event.status)
     if (!this.isHeard) return
     if (!this.#hasAnnounced || isStatusNews(this.#announced, status)) this.#announce(status)
@@ -91,13 +79,15 @@ export class StatusFeed extends Announcer<ClusterStatus> {
 
   /** Counts the time until `call` settles as a wait for a token. */
   async during<T>(call: Promise<T>): Promise<T> {
-    const end = this.#calls.add()
-    this.#lookAfterSilence()
+    const end = this.#forUser.addCall()
+    this.#lookIn(SILENT_MS + 1)
     try {
       return await call
     } finally {
       end()
-      this.#lookIn(LOOK_AFTER_MS)
+      // The call may have kept a banner up, which has to be gone when the caller continues.
+      if (this.#isWatched && this.#announced?.stage === "connecting") this.#look()
+      else this.#lookIn(LOOK_AFTER_MS)
     }
   }
 
@@ -107,8 +97,11 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   }
 
   #read(status: ClusterStatus = this.#source.coordinator.status()): ClusterStatus {
-    if (this.#forUser === null) return status
-    return this.#calls.shownIn(this.#forUser.of(status, this.#calls.waitedMs))
+    return this.#forUser.of(status)
+  }
+
+  get #isWatched(): boolean {
+    return this.isHeard && !this.#isClosed
   }
 
   #stop(): void {
@@ -121,22 +114,15 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #lookIn(ms: number): void {
     const { clock } = this.#source
     const atMs = clock.nowMs() + ms
-    if (!this.isHeard || this.#isClosed || atMs >= (this.#nextLook?.atMs ?? Infinity)) return
+    if (!this.#isWatched || atMs >= (this.#nextLook?.atMs ?? Infinity)) return
     this.#nextLook?.cancel()
     this.#nextLook = { atMs, cancel: clock.timer(atMs, () => this.#look()) }
   }
 
   #look(): void {
+    this.#nextLook?.cancel()
     this.#nextLook = null
-    const status = this.#read()
-    const nowMs = this.#source.clock.nowMs()
-    // A member that catches up may pass through an old logout.
-    const isUnreported =
-      status.stage === "relogin" &&
-      this.#reported?.stage !== "relogin" &&
-      !isSameStage(this.#announced, status)
-    this.#lastingAtMs = isUnreported ? (this.#lastingAtMs ?? nowMs + UNREPORTED_MS) : null
-    if (nowMs < (this.#lastingAtMs ?? nowMs)) return this.#lookIn(LOOK_AFTER_MS)
+    const status = this.#forUser.ofUnannounced(this.#source.coordinator.status())
     // A caller may have read a status that has passed before it was announced.
     const isShown = !isStatusNews(this.#snapshot?.read ?? status, status)
     if (!isShown || isStatusNews(this.#announced, status)) this.#announce(status)
@@ -146,7 +132,6 @@ export class StatusFeed extends Announcer<ClusterStatus> {
   #announce(status: ClusterStatus): void {
     this.#announced = status
     this.#hasAnnounced = true
-    this.#lastingAtMs = null
     this.#lookLater(status)
     this.emit(this.#snapshotOf(status))
   }
@@ -156,13 +141,7 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     const { clock } = this.#source
     const carriesOnMs = (ifClosed?.from ?? 0) - clock.wallMs()
     if (carriesOnMs > 0) this.#lookIn(carriesOnMs + 1)
-    this.#lookIn((this.#forUser?.changesAtMs ?? Infinity) - clock.nowMs() + 1)
-    this.#lookAfterSilence()
-  }
-
-  #lookAfterSilence(): void {
-    const { silentForMs } = this.#calls
-    if (silentForMs > 0) this.#lookIn(silentForMs + 1)
+    this.#lookIn(this.#forUser.changesAtMs - clock.nowMs() + 1)
   }
 
   #snapshotOf(status: ClusterStatus): ClusterStatus {

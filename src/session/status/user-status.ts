@@ -1,12 +1,18 @@
-/** Applies the rule of `core/status/wait.ts` to the statuses that one session gets. */
+/**
+ * Decides what the user of one session sees. A wait is shown by its length (`core/status/wait.ts`),
+ * and a banner gives way only to something that is certain or has lasted.
+ *
+ * For example, a caller has waited for a quorum for a minute. When the quorum is back, the member
+ * passes through an old lock, an old failure and `ready` within a second, and then refreshes. The
+ * user sees `no_quorum` until the token is there.
+ */
 
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus } from "../../core/ports/coordinator.ts"
-import { permanentFailureOf } from "../../core/status/fail-fast.ts"
-import type { StageCause } from "../../core/status/stage.ts"
+import { isSameStage } from "../../core/status/compare.ts"
+import { isBanner, isInTrouble, type StageCause } from "../../core/status/stage.ts"
 import {
   EXPLAIN_MS,
-  isInTrouble,
   mayPassByItself,
   SILENT_MS,
   statusAfter,
@@ -14,46 +20,94 @@ import {
   WaitTimer,
 } from "../../core/status/wait.ts"
 
-/** Each election and each start of a member has one of these causes for a moment. */
-const GAPS: ReadonlySet<StageCause> = new Set(["no_quorum", "starting", "host_lost"])
+/** How long a problem that may pass has to last before it replaces a banner, in ms. */
+const SETTLE_MS = 2_000
+/** The same for the causes that each election and each start of a member has for a while. */
+const GAP_MS: ReadonlyMap<StageCause, number> = new Map([
+  ["no_quorum", SILENT_MS],
+  ["starting", SILENT_MS],
+  // A committer may wait eight seconds for the storage before it hands the profile over.
+  ["host_lost", EXPLAIN_MS],
+])
+/** A member announces a lasting `relogin` within half of this time, in ms. */
+const UNANNOUNCED_MS = 500
 
 export class UserStatus {
   /** When time alone changes the last result, on the monotonic clock. */
   changesAtMs: number = Infinity
   readonly #clock: Clock
+  readonly #explainsAtOnce: boolean
   readonly #wait: WaitTimer
-  readonly #gap: WaitTimer
-  #last: ClusterStatus | null = null
-  /** True from a gap until the member has more than an old rejection to report. */
-  #isCatchingUp = false
+  /** Runs while the user sees something other than what the coordinator reports. */
+  readonly #delay: WaitTimer
+  /** The calls of this session that wait for a token, the oldest first. */
+  readonly #calls = new Set<WaitTimer>()
+  #shown: ClusterStatus | null = null
 
-  /** Until when a wait outlasts the loss of the primary process, on the monotonic clock. */
-  #handoverEndsMs: number | null = null
-
-  constructor(clock: Clock) {
+  constructor(clock: Clock, explainsAtOnce: boolean = false) {
     this.#clock = clock
+    this.#explainsAtOnce = explainsAtOnce
     this.#wait = new WaitTimer(clock)
-    this.#gap = new WaitTimer(clock)
+    this.#delay = new WaitTimer(clock)
   }
 
-  /** @param callMs how long a call of this session has waited. The member may hear of it later. */
-  of(reported: ClusterStatus, callMs: number = 0): ClusterStatus {
+  /** @returns the function that ends the call. */
+  addCall(): () => void {
+    const call = new WaitTimer(this.#clock)
+    call.run()
+    this.#calls.add(call)
+    return () => this.#calls.delete(call)
+  }
+
+  /** Returns what the user sees from now on. */
+  of(reported: ClusterStatus): ClusterStatus {
     this.changesAtMs = Infinity
-    // Without a primary process, nothing can end the wait that the user already sees.
-    const goesOn = reported.cause === "host_lost" && this.#last?.stage === "connecting"
-    const status: ClusterStatus = goesOn ? { ...reported, stage: "connecting" } : reported
-    const isHandover = this.#isHandover(reported, goesOn ? EXPLAIN_MS : SILENT_MS)
-    this.#last = this.#staged({ ...status, cause: this.#steadyCause(status) }, callMs, isHandover)
-    return this.#last
+    const [oldest] = this.#calls
+    const callMs = oldest?.run() ?? -Infinity
+    if (callMs < SILENT_MS) this.#changesIn(SILENT_MS - callMs)
+    if (this.#explainsAtOnce) this.#delay.stop()
+    this.#shown = this.#explainsAtOnce
+      ? reported
+      : this.#staged(this.#steady(this.#withOwnFacts(reported, callMs)), callMs)
+    return this.#shown
   }
 
-  #staged(status: ClusterStatus, callMs: number, isHandover: boolean): ClusterStatus {
+  /**
+   * Like {@link of}, for a status that the coordinator hasn't announced and no caller has asked
+   * for. Its `relogin` isn't certain, because a member that catches up passes through old logouts.
+   */
+  ofUnannounced(reported: ClusterStatus): ClusterStatus {
+    const shown = this.#shown ?? reported
+    this.changesAtMs = Infinity
+    const isNewEnd = reported.stage === "relogin" && shown.stage !== "relogin"
+    return isNewEnd && this.#delaysFor(UNANNOUNCED_MS) ? shown : this.of(reported)
+  }
+
+  /**
+   * A member only infers that callers wait (`member/login/waiting-callers.ts`), and the next
+   * primary process doesn't know it at first. So neither can end a wait by saying `ready`.
+   */
+  #withOwnFacts(reported: ClusterStatus, callMs: number): ClusterStatus {
+    const isFull = reported.cause === "no_quorum" && reported.storageWitness === "disk_full"
+    const cause = isFull ? "store_full" : reported.cause
+    const isHandover = cause === "host_lost" || cause === "starting"
+    const waits = callMs >= SILENT_MS || (isHandover && this.#shown?.stage === "connecting")
+    if (!waits || isBanner(reported)) return { ...reported, cause }
+    const { stopsAt: _, ...rest } = reported
+    return { ...rest, stage: "connecting", cause: cause ?? "token_pending" }
+  }
+
+  #steady(status: ClusterStatus): ClusterStatus {
+    const shown = this.#shown ?? status
+    if (!this.#delaysFor(replacesAfterMs(shown, status))) return status
+    const { stage } = shown.stage === "relogin" ? shown : status
+    return { ...status, stage, cause: shown.cause }
+  }
+
+  #staged(status: ClusterStatus, callMs: number): ClusterStatus {
     const { noQuorumSince = -Infinity, quorum, stage, waitingSince = Infinity } = status
-    const isOldRejection =
-      (this.#isCatchingUp && this.#retriesRejection(status)) || this.#revivesRejection(status)
-    this.#isCatchingUp = isOldRejection || GAPS.has(status.cause)
     if (!isInTrouble(status)) {
-      if ((stage === "ready" && !isHandover) || this.#last?.stage === "relogin") this.#wait.stop()
+      if (stage === "ready" || this.#shown?.stage === "relogin") this.#wait.stop()
       if (stage === "refreshing") this.#wait.run()
       return status
     }
@@ -66,68 +120,31 @@ export class UserStatus {
     this.#changesIn(untilNextPhaseMs(waitedMs))
     // A gateway has applied the rule too, but may be gone since.
     const { waitLength: _, ...facts } = status
-    const cause = isOldRejection && waitedMs < EXPLAIN_MS ? "token_pending" : status.cause
-    return statusAfter({ ...facts, cause }, waitedMs)
+    return statusAfter(facts, waitedMs)
   }
 
-  /** A rejected token looks usable until the next primary process has heard of the caller. */
-  #isHandover({ cause, stage }: ClusterStatus, withinMs: number): boolean {
-    const nowMs = this.#clock.nowMs()
-    if (nowMs >= (this.#handoverEndsMs ?? Infinity)) this.#wait.stop()
-    if (stage !== "ready" || !GAPS.has(cause) || !this.#wait.isRunning) this.#handoverEndsMs = null
-    else if (cause === "host_lost") this.#handoverEndsMs ??= nowMs + withinMs
-    return this.#handoverEndsMs !== null
-  }
-
-  /** A rejection in the log isn't certain any more if the next attempt is due. */
-  #retriesRejection(status: ClusterStatus): boolean {
-    const { cause, holder, inDoubtSince, nextAttemptAt, stage, storageWitness } = status
-    // While the request for the lock is on its way, the status has neither a time nor a holder.
-    const wasAsking = this.#last?.cause === "token_pending" && this.#last.holder === null
-    const isAsking = wasAsking || storageWitness === "ok"
-    const isSoon =
-      nextAttemptAt === null ? isAsking : nextAttemptAt < this.#clock.wallMs() + EXPLAIN_MS
-    const isDue = holder !== null || isSoon
-    return (
-      stage === "connecting" && isDue && inDoubtSince === null && permanentFailureOf(cause) !== null
-    )
-  }
-
-  /** An idle device begins with the rejection that it last read from the storage, however old. */
-  #revivesRejection({
-    cause,
-    holder,
-    nextAttemptAt,
-    stage,
-    storageWitness,
-  }: ClusterStatus): boolean {
-    const wasWell = this.#last?.cause === null && this.#last.holder === null
-    const isDue = nextAttemptAt === null || nextAttemptAt < this.#clock.wallMs() + SILENT_MS
-    const isAsking = storageWitness === "ok" && holder === null && isDue
-    return wasWell && isAsking && stage === "connecting" && permanentFailureOf(cause) !== null
-  }
-
-  /** A cause that the user is reading stays during a gap. */
-  #steadyCause(status: ClusterStatus): StageCause {
-    const { cause, stage, storageWitness } = status
-    if (cause === "no_quorum" && storageWitness === "disk_full") return "store_full"
-    if (!GAPS.has(cause)) this.#gap.stop()
-    if (!GAPS.has(cause) || this.#last === null) return cause
-    const { cause: shown, epoch, stage: before, waitLength } = this.#last
-    // A member whose disk is full is opened again and again.
-    const isFull = shown === "store_full"
-    // A committer may wait eight seconds for the storage before it hands the profile over.
-    const leftMs = (isFull || cause === "host_lost" ? EXPLAIN_MS : SILENT_MS) - this.#gap.run()
-    const isShown = (before === "connecting" || before === "relogin") && waitLength !== "brief"
-    // A quorum ends every other cause, but only a login ends a logout.
-    const mayHold = shown === "logged_out" || (epoch === status.epoch && !status.quorum)
-    const goesOn = isShown && stage === "connecting" && mayHold
-    if (leftMs <= 0 || !(isFull || goesOn) || !mayPassByItself(status)) return cause
-    this.#changesIn(leftMs)
-    return shown
+  /** True until the reports have differed from what is shown for this long. */
+  #delaysFor(ms: number): boolean {
+    const leftMs = ms > 0 ? ms - this.#delay.run() : 0
+    if (leftMs > 0) this.#changesIn(leftMs)
+    else this.#delay.stop()
+    return leftMs > 0
   }
 
   #changesIn(ms: number): void {
     this.changesAtMs = Math.min(this.changesAtMs, this.#clock.nowMs() + ms)
   }
+}
+
+/** The display rule: how long `next` has to last before it replaces `shown`, in ms. */
+function replacesAfterMs(shown: ClusterStatus, next: ClusterStatus): number {
+  // A member whose disk is full is opened again and again.
+  if (shown.cause === "store_full" && GAP_MS.has(next.cause)) return EXPLAIN_MS
+  const isRead = isBanner(shown) && shown.waitLength !== "brief"
+  if (!isRead || !isBanner(next) || isSameStage(shown, next)) return 0
+  // That a call has failed makes no cause certain.
+  if (!mayPassByItself({ ...next, standby: undefined })) return 0
+  // `token_pending` explains nothing, and a request to log in that is withdrawn may do harm.
+  const yields = shown.cause === "token_pending" || shown.stage === "relogin"
+  return GAP_MS.get(next.cause) ?? (yields ? 0 : SETTLE_MS)
 }

@@ -13,14 +13,21 @@ import { coordinatorOf } from "../coordinator-of.ts"
 import type { SessionProvider } from "../login/session-provider.ts"
 
 export function applicationView(coordinator: Coordinator, provider: SessionProvider): Coordinator {
+  /** The epoch of the last login that a quorum has confirmed to be of a replaced server. */
+  let endedEpoch: number | null = null
+  const own = (reported: ClusterStatus): ClusterStatus => {
+    const status = ownStatus(reported, coordinator.token(), provider, reported.epoch === endedEpoch)
+    if (status.cause === "provider_replaced") endedEpoch = status.epoch
+    return status
+  }
   return {
     ...coordinatorOf(coordinator, coordinator),
     token() {
       const token = coordinator.token()
       return provider.relationOf(token) === "same" ? token : null
     },
-    status: () => ownStatus(coordinator.status(), coordinator.token(), provider),
-    subscribe: (listener) => subscribe(coordinator, provider, listener),
+    status: () => own(coordinator.status()),
+    subscribe: (listener) => subscribe(coordinator, provider, own, listener),
     watchStatus(listener) {
       const stops = [coordinator.watchStatus(listener), provider.changes.subscribe(listener)]
       return () => stops.forEach((stop) => stop())
@@ -32,13 +39,14 @@ export function applicationView(coordinator: Coordinator, provider: SessionProvi
 function subscribe(
   coordinator: Coordinator,
   provider: SessionProvider,
+  own: (status: ClusterStatus) => ClusterStatus,
   listener: (event: CoordinatorEvent) => void,
 ): () => void {
   let relation = provider.relationOf(coordinator.token())
   let hadQuorum: boolean | null = null
   const announce = (status: ClusterStatus): void => {
     hadQuorum = status.quorum
-    listener({ type: "status", status: ownStatus(status, coordinator.token(), provider) })
+    listener({ type: "status", status: own(status) })
   }
   const checkQuorum = (): void => {
     const status = coordinator.status()
@@ -65,6 +73,7 @@ function ownStatus(
   status: ClusterStatus,
   token: CurrentToken | null,
   provider: SessionProvider,
+  wasEnded: boolean,
 ): ClusterStatus {
   if (token === null || status.cause === "removed") return status
   const relation = provider.relationOf(token)
@@ -77,14 +86,11 @@ function ownStatus(
   const isStarting = !status.quorum && status.members.length === 1
   if (relation === "unknown" && !isStarting)
     return { ...rest, stage: "connecting", cause: "app_outdated" }
-  // Another device may have the new login already, and only a quorum knows.
-  if (status.quorum) return { ...rest, stage: "relogin", cause: "provider_replaced" }
-  const cause = isStarting ? "starting" : "no_quorum"
-  return {
-    ...rest,
-    stage: "connecting",
-    cause: STOPPED.test(status.cause ?? "") ? status.cause : cause,
-  }
+  if (!status.quorum && STOPPED.test(status.cause ?? "")) return { ...rest, stage: "connecting" }
+  // Another device may have the new login already, and only a quorum knows. As with any login that
+  // has ended, its answer holds until there is news of another one.
+  if (status.quorum || wasEnded) return { ...rest, stage: "relogin", cause: "provider_replaced" }
+  return { ...rest, stage: "connecting", cause: isStarting ? "starting" : "no_quorum" }
 }
 
 /** The causes that keep this device from taking part, whichever login there is. */

@@ -2,6 +2,7 @@ import fc from "fast-check"
 import { describe, expect, test } from "vitest"
 
 import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
+import { auditLine, withLine } from "../../../src/core/refresh/state/audit-log.ts"
 import { possibleTokenSenders } from "../../../src/core/refresh/state/members.ts"
 import { deriveStage, isWaiting, type StageView } from "../../../src/core/status/status.ts"
 import { type ClusterState, expiresAtMs } from "../../../src/core/refresh/types.ts"
@@ -265,6 +266,53 @@ describe("the stage after the token has ended", () => {
       "connecting holder_away",
     )
   })
+})
+
+test.each<[string, number, Partial<StageView>, string]>([
+  ["is history when the next attempt is due", 60_000, {}, "refreshing"],
+  [
+    "isn't blamed for another hold",
+    60_000,
+    { heldUntilMs: ENDS + 9 },
+    "connecting earlier_request",
+  ],
+  [
+    "is named while it delays the attempt",
+    60_000,
+    { isHeldByFailure: true },
+    "connecting invalid_client",
+  ],
+  [
+    "is named in the wait in which it came",
+    60_000,
+    { waitSinceMs: ENDS - 61_000 },
+    "connecting invalid_client",
+  ],
+  ["is named when it has just come", 1_000, {}, "connecting invalid_client"],
+  [
+    "is named while no token is wanted",
+    60_000,
+    { needsRefresh: false },
+    "connecting invalid_client",
+  ],
+])("a rejection %s", (_, agoMs, changes, expected) => {
+  const entry = report(2, MISCONFIGURED)
+  const failed = state(LOGIN, lock(), entry)
+  const text = auditLine(entry, { by: "a", atMs: ENDS - agoMs, after: failed.auditLog.start }, "")
+  const auditLog = withLine(failed.auditLog, { text, hash: "", signature: new Uint8Array() })
+
+  expect(stage({ ...failed, auditLog }, { ...expired, needsRefresh: true, ...changes })).toBe(
+    expected,
+  )
+})
+
+test("a device that wakes without a quorum asks for a login after ten minutes of its own", () => {
+  const doubt = state(LOGIN, lock(), report(2, DOUBT))
+  const wokeMs = ENDS + 86_400_000
+  const after = (ms: number) =>
+    stage(doubt, { quorum: false, unconfirmedSinceMs: wokeMs, wallMs: wokeMs + ms })
+
+  expect([599_999, 600_000].map(after)).toEqual(["connecting in_doubt", "relogin stuck"])
 })
 
 describe("the stage without a login", () => {

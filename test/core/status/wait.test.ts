@@ -2,12 +2,8 @@ import { expect, test } from "vitest"
 
 import type { StageStatus } from "../../../src/core/status/advice-types.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
-import {
-  isInTrouble,
-  statusAfter,
-  untilNextPhaseMs,
-  WaitTimer,
-} from "../../../src/core/status/wait.ts"
+import { isInTrouble } from "../../../src/core/status/stage.ts"
+import { statusAfter, untilNextPhaseMs, WaitTimer } from "../../../src/core/status/wait.ts"
 import { laptopStatus } from "../refresh/fixtures.ts"
 
 /** What the user sees at the edges of the phases. */

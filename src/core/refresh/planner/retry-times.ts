@@ -49,6 +49,14 @@ const heardAt = (now: number): HeardTimes => ({
   failureMs: now,
 })
 
+/** When each reason to delay the next attempt ends, on the monotonic clock. */
+export interface Holds {
+  /** The backoff after a failure, or a delay that the server demands. */
+  readonly failure: number
+  /** A request with the previous refresh token may still arrive. */
+  readonly earlierRequest: number
+}
+
 type Pause = NonNullable<ClusterState["retry"]>
 
 export class RetryTimes {
@@ -131,14 +139,19 @@ export class RetryTimes {
     force = false,
     skipsBackoff = false,
   ): number | null {
-    const until = Math.max(
+    const until = Math.max(...Object.values(this.holds(state, at, force, skipsBackoff)))
+    return until > at.now ? until : null
+  }
+
+  /** The reasons behind {@link heldUntil}. */
+  holds(state: ClusterState, at: ClockReadings, force: boolean, skipsBackoff: boolean): Holds {
+    const failure = Math.max(
       skipsBackoff ? -Infinity : this.#holdUntilMs,
       this.#heldByServer(withCorrectedIssueDate(state, at), at, force),
       force ? -Infinity : this.#heldByRefusedClient(state, at),
-      this.#heldBySecondRequest(state, at),
       this.#heldByTokenAge(state, at),
     )
-    return until > at.now ? until : null
+    return { failure, earlierRequest: this.#heldBySecondRequest(state, at) }
   }
 
   /** Some servers reject a refresh while the current access token is valid. */

@@ -23,6 +23,7 @@ import type {
   Generation,
   LogEntry,
   MemberId,
+  Report,
 } from "../types.ts"
 
 /** Who wrote an entry, when, and how much of the audit log the author knew. */
@@ -158,6 +159,19 @@ export function rowOfFields(fields: AuditFields): AuditRow {
  */
 export function auditRows(lines: readonly AuditLogLine[]): readonly AuditRow[] {
   return lines.map(rowOf).filter((row) => row !== null)
+}
+
+const FAILURES: ReadonlySet<string> = new Set<Report["type"]>([
+  "in-doubt",
+  "misconfigured",
+  "rejected",
+  "retry-later",
+  "unspent",
+])
+
+/** Says when and on which member `ClusterState.lastFailure` has happened. */
+export function lastFailureRow({ lines }: AuditLog): AuditRow | undefined {
+  return auditRows(lines).findLast(({ what }) => FAILURES.has(what))
 }
 
 /** A line never changes, and the planner asks at every step. */
