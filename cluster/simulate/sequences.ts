@@ -28,7 +28,7 @@ interface Scene {
 
 const SECOND_API = { resource: "https://notes.example" }
 /** Long enough for a member to find that it has no quorum, and to refresh. */
-const STEP_MS = 10_000
+const STEP_MS = 8_000
 /** Long enough for a request to time out. */
 const TIMEOUT_MS = 160_000
 /** Long enough for the members to find each other. */

@@ -139,7 +139,6 @@ class Simulation implements World, ProfileWorld {
   readonly programs: readonly MemberRelease[]
   #route: RouteFaults = NO_ROUTE_FAULTS
   #stirred = false
-  #asking = 0
   #alone = 0
 
   constructor(options: WorldOptions) {
@@ -250,9 +249,8 @@ class Simulation implements World, ProfileWorld {
   }
 
   ask(act: () => Promise<void>): void {
-    this.#asking += 1
     this.#stirred = true
-    void act().finally(() => (this.#asking -= 1))
+    void act()
   }
 
   async step(): Promise<boolean> {
@@ -263,11 +261,7 @@ class Simulation implements World, ProfileWorld {
 
   async runUntil(ms: number, stop: () => boolean = () => false): Promise<void> {
     for (let next = this.scheduler.nextAtMs(); next !== null && next <= ms;) {
-      this.scheduler.step()
-      // Lets code continue that waits for a promise. If there is more to do, that code reports it
-      // (`stir`).
-      await Promise.resolve()
-      if (this.#stirred || this.#asking > 0) await this.#settle()
+      await this.step()
       if (stop()) return
       next = this.scheduler.nextAtMs()
     }
