@@ -1,6 +1,6 @@
 // @module-tag long
 
-/** Runs the README's program as it is printed, with this test's server and repository. */
+/** Runs the programs for one and two computers as they are printed, with this test's server and repository. */
 
 import { execFile, execFileSync } from "node:child_process"
 import { symlinkSync, writeFileSync } from "node:fs"
@@ -39,14 +39,28 @@ function device(program: string) {
   return { profile: join(place, ".my-app/login"), run }
 }
 
-test("the README's program pairs two devices, and each then works while the other is off", async () => {
+function programOf(page: string, word: string, as: { issuer: string; clientId: string }): string {
+  return (blocks("ts", [page]).find(({ text }) => text.includes(word))?.text ?? "")
+    .replaceAll(/https:\/\/(?:login|api)\.example\.com/g, as.issuer)
+    .replace('"my-app"', JSON.stringify(as.clientId))
+}
+
+test("the README's program logs in once, and calls the API", async () => {
+  const as = await server({ accessTokenTtlSeconds: 3_600 })
+  const { run } = device(programOf("README.md", "openSession", as))
+
+  expect(await run()).toMatchObject({ stdout: expect.stringMatching(/\n200\n$/) })
+  expect(await run()).toEqual({ stdout: "200\n", stderr: "" })
+})
+
+test("the guide's program pairs two devices, and each then works while the other is off", async () => {
   const as = await server({ accessTokenTtlSeconds: 3_600 })
   const storage = join(directory(), "quorate.git")
   execFileSync("git", ["init", "--quiet", "--bare", storage])
-  const program = (blocks("ts", ["README.md"])[0]?.text ?? "")
-    .replaceAll(/https:\/\/(?:login|api)\.example\.com/g, as.issuer)
-    .replace('"my-app"', JSON.stringify(as.clientId))
-    .replace("git@example.com:me/quorate.git", storage)
+  const program = programOf("docs/guides/embedding.md", "TICKET", as).replace(
+    "git@example.com:me/quorate.git",
+    storage,
+  )
   const [first, second] = [device(program), device(program)]
   const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
   await expect(second.run([], "typo")).rejects.toMatchObject(failsWith("this isn't a ticket"))
