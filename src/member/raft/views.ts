@@ -84,14 +84,18 @@ export class LogViews {
    * the network may have just returned. Ends early once they have failed again. Never rejects.
    */
   confirm(withinMs: number = CONFIRM_OPTIONAL_MS): Promise<Confirmation> {
-    const { clock, expectsQuorum, storageWitness, transport } = this.#options
+    const { clock, expectsQuorum, isCaughtUp, storageWitness, transport } = this.#options
     return Confirmation.ask(clock, async () => {
       if (this.#decidesAlone()) return true
       const untilMs = clock.nowMs() + withinMs
       if (storageWitness?.isResponding === false) storageWitness.endBackoff()
       if (!expectsQuorum()) transport.kick()
       const peersUntilMs = Math.min(clock.nowMs() + PEERS_MS, untilMs)
-      if (await this.#confirmedByStorage(withinMs)) return true
+      if (await this.#confirmedByStorage(withinMs)) {
+        // A member without a leader would bypass the log, although it is about to have one.
+        await this.tryUntil(isCaughtUp, untilMs - clock.nowMs())
+        return true
+      }
       await this.awaitPeers(peersUntilMs - clock.nowMs())
       return this.#confirmedByBarrier(untilMs - clock.nowMs())
     })

@@ -96,6 +96,8 @@ export interface Attempt<Result> extends SendConditions {
   /** Null for the login's first target, which every request without the lock is for. */
   readonly target: TokenTarget | null
   readonly endpoint: TokenEndpoint
+  /** Called before the peers are asked. */
+  asksPeers?(): void
   prepare(): Promise<RefreshRequest>
   /** Called in the same tick as the last decision. */
   send(request: RefreshRequest, history: SendHistory): Promise<Result>
@@ -155,9 +157,10 @@ export async function sendIfAllowed<Result>(
     gate.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
     if (verdict === "ask-quorum") {
       const limitMs = needsQuorum(state) ? CONFIRM_REQUIRED_MS : CONFIRM_OPTIONAL_MS
-      // Half of what is left of a grace window is kept for the request.
-      confirmation = await gate.confirm(leftMs > 0 ? Math.min(leftMs / 2, limitMs) : limitMs)
+      // The rest of a grace window is kept for the peers and the request.
+      confirmation = await gate.confirm(state.isInWindow ? Math.min(leftMs / 3, limitMs) : limitMs)
     } else if (verdict === "ask-peers") {
+      attempt.asksPeers?.()
       inquiry = await peerCheck.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)
     } else if (verdict !== "send") {
       return attempt.refuse(refusalOf(verdict, history), history)

@@ -42,7 +42,10 @@ const ended = (end: LocalFallbackOutcome): OfflineResult => ({ end, result: null
 
 export class OfflineSender {
   readonly #options: RefreshSenderOptions
-  /** The pair of the current attempt, which may still wait for the peers. */
+  /**
+   * The pair of the current attempt, once it has asked the peers. Until then it must not hold them
+   * back, or two members that take turns trying to reach a quorum would keep yielding to each other.
+   */
   #planned: TokenPair | null = null
   #sending: TokenPair | null = null
 
@@ -54,7 +57,6 @@ export class OfflineSender {
   async send(pair: TokenPair, permission: SendConditions): Promise<OfflineResult> {
     const endpoint = this.#options.endpoint()
     if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
-    this.#planned = pair
     return sendIfAllowed<OfflineResult>(this.#options.gate, {
       ...permission,
       confirmation: null,
@@ -62,6 +64,7 @@ export class OfflineSender {
       pair,
       lock: null,
       target: null,
+      asksPeers: () => void (this.#planned = pair),
       prepare: () => {
         const { refreshToken, refreshParameters } =
           this.#options.stateMachine.secrets.refreshSecret(pair)
