@@ -236,7 +236,7 @@ export class Rejoin {
       this.#recordAcknowledged(from, message.message)
       this.#repeatLost(from)
     }
-    if (type === "survey" && !this.waitsToRejoin) this.survey.answer(from)
+    if (type === "survey" && !this.waitsToRejoin) this.survey.answer(from, message.surveyId)
     if (type === "position") {
       this.survey.receivePosition(from, message)
       this.#checkDisk(from, message)

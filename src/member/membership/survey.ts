@@ -50,15 +50,16 @@ export class Survey {
     return { term, index, epoch, generation: pair?.generation ?? 0 }
   }
 
-  answer(to: MemberId): void {
+  answer(to: MemberId, surveyId: number = 0): void {
     const { addressBook, peers, self, stateMachine, transport } = this.#options
     const own = ownLoginFor(to, this.#options)
-    const rights = peers.isUpdated(to) && { isFull: addressBook.isFull(self, stateMachine.state) }
-    transport.send(to, { type: "position", ...this.position, ...own, ...rights })
+    const isFull = addressBook.isFull(self, stateMachine.state)
+    const newer = peers.isUpdated(to) && { isFull, surveyId }
+    transport.send(to, { type: "position", ...this.position, ...own, ...newer })
   }
 
   receivePosition(from: MemberId, message: Extract<WireMessage, { type: "position" }>): void {
-    const { type: _, ...position } = message
+    const { surveyId: _id, type: _type, ...position } = message
     for (const answered of this.#open) answered(from, position)
   }
 

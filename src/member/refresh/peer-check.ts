@@ -5,7 +5,7 @@
  *
  * A peer responds to `ask` only if it has a newer pair or an open request, but always responds to
  * `survey`. Messages arrive in order, so the response to `survey` shows that the response to `ask`
- * isn't outstanding.
+ * isn't outstanding. Other parts send surveys too, so a response names the one that it is for.
  */
 
 import type { Clock } from "../../core/ports/clock.ts"
@@ -42,6 +42,8 @@ export interface PeerCheckReceipt {
 
 interface OpenInquiry {
   readonly pair: TokenVersion
+  /** The responses to earlier surveys say nothing about this inquiry. */
+  readonly firstSurveyId: number
   readonly unanswered: Set<MemberId>
   /** Restarts the timeout. */
   readonly extend: () => void
@@ -68,6 +70,7 @@ export class PeerCheck {
   readonly #askedFor = new Map<MemberId, TokenVersion>()
   readonly #unconfirmedMs = new Map<MemberId, number>()
   #sleeps = 0
+  #lastSurveyId = 0
   /** The pair of the first inquiry since the start or the last sleep. */
   #firstPair: TokenVersion | null = null
   #waitMs: number
@@ -122,6 +125,7 @@ export class PeerCheck {
       let cancel = (): void => {}
       const open: OpenInquiry = {
         pair,
+        firstSurveyId: this.#lastSurveyId + 1,
         unanswered: new Set(asked),
         extend: () => {
           cancel()
@@ -157,7 +161,8 @@ export class PeerCheck {
 
   received(from: MemberId, message: WireMessage): void {
     const { clock, stateMachine } = this.#options
-    if (message.type === "position") this.#answered(from)
+    if (message.type === "position" && message.surveyId !== 0)
+      this.#answered(from, message.surveyId)
     if (message.type === "ask") this.#reportOpenRequest(from, message)
     if (message.type === "sending") this.#peerIsSending(from, message)
     if (message.type !== "show" || !isFullMember(stateMachine.state, from)) return
@@ -196,10 +201,11 @@ export class PeerCheck {
   }
 
   #send(id: MemberId, { epoch, generation }: TokenVersion): void {
-    const { clock, transport } = this.#options
+    const { clock, peers, transport } = this.#options
     if (!this.#askedAtMs.has(id)) this.#askedAtMs.set(id, clock.nowMs())
     transport.send(id, { type: "ask", epoch, generation })
-    transport.send(id, { type: "survey" })
+    const surveyId = (this.#lastSurveyId += 1)
+    transport.send(id, { type: "survey", ...(peers.isUpdated(id) && { surveyId }) })
   }
 
   #reportOpenRequest(to: MemberId, { epoch, generation }: TokenVersion): void {
@@ -238,7 +244,8 @@ export class PeerCheck {
     })
   }
 
-  #answered(from: MemberId): void {
+  /** @param surveyId absent from an older peer, any of whose responses has to count. */
+  #answered(from: MemberId, surveyId: number = Infinity): void {
     const askedAtMs = this.#askedAtMs.get(from)
     if (askedAtMs !== undefined) {
       this.#askedAtMs.delete(from)
@@ -248,7 +255,7 @@ export class PeerCheck {
       this.#measured(from, this.#options.clock.nowMs() - askedAtMs)
     }
     for (const open of this.#open) {
-      if (!open.unanswered.delete(from)) continue
+      if (surveyId < open.firstSurveyId || !open.unanswered.delete(from)) continue
       // The peer proposes its pair as soon as it hears a leader.
       if (this.#hasNewerThan(open.pair)) open.extend()
       else if (open.unanswered.size === 0) open.finish()
