@@ -241,6 +241,8 @@ export interface Session {
    * Refreshes now, even though another member may already have used the refresh token. Call this
    * only after the user has accepted that risk. Without a quorum the risk persists afterwards: if
    * another device refreshes before it has reconnected to this one, it replays the old token.
+   * After an in-doubt refresh, the server may have processed the request, the holder may have resent
+   * it unnoticed, and a holder older than 0.11.0 may resend it on its return.
    *
    * Doesn't wait for the new token. If the authorization server is busy or unreachable, the request
    * is retried with backoff.

@@ -72,6 +72,16 @@ test("the warning of `takeover` names the device that may have sent the token, a
   expect(costText({ type: "safe" }, SETTLED)).toContain("there is no risk")
 })
 
+test("the warning of `takeover` names what the absent holder may have done, and may still do", () => {
+  const [self, desk] = SETTLED.members.map(({ id }) => id)
+  const textFor = (holder: string | null = null, quorum = true): string =>
+    costText({ type: "risky", because: "in_doubt", holder }, { ...SETTLED, quorum })
+
+  expect(textFor(desk)).toMatch(/may have been used.*resent its request.*older than 0\.11\.0/)
+  expect(textFor(self)).not.toContain("The same happens")
+  expect(textFor(self, false)).toContain("has taken the refresh over")
+})
+
 test("without a quorum, `takeover` warns against using the unreachable device before the two meet", () => {
   const members = SETTLED.members.map((one) => ({ ...one, connected: one.self }))
   const status = { members, quorum: false, standby: "possible" } as const

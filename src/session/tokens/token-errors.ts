@@ -12,9 +12,8 @@ import {
 import { nameOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import { needsUser } from "../../core/refresh/causes.ts"
 import { advise, advisesStandbyLogin, quorumProblemOf } from "../../core/status/advice.ts"
-import type { Advice } from "../../core/status/advice-types.ts"
 import { describeStage, reasonOf, type StageDescription } from "../../core/status/describe.ts"
-import type { Reason } from "../../core/status/texts.ts"
+import { type Reason, stageTexts } from "../../core/status/texts.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "../types.ts"
 
@@ -119,11 +118,12 @@ export function withQuorumProblem(error: unknown, status: () => ClusterStatus): 
   return new QuorateError(code, kind, message, { cause: error, hint, problem, statusCause })
 }
 
-/** Follows the action, which is to open the holder if that is away. */
-function takeoverHint({ steps }: Advice): string {
-  return steps[0]?.type === "open-holder"
-    ? "Or call `takeOver()`, at the risk of the login."
-    : "To do that, call `takeOver()`."
+/** Follows the action, which is a safer step if there is one. */
+function takeoverHint(action: string | null): string {
+  const { takeover, warnings } = stageTexts()
+  return action === takeover
+    ? "To do that, call `takeOver()`."
+    : `Or call \`takeOver()\`, at the risk of the login. ${warnings["take-over"]}`
 }
 
 export function timedOut(status: ClusterStatus): QuorateError {
@@ -144,7 +144,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
   // If the login is about to stop, no later attempt brings a token either.
   const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
   const mayTakeOver = advice.steps.some(({ type }) => type === "take-over-unused")
-  const advised = status.takeoverAdvised === true ? takeoverHint(advice) : null
+  const advised = status.takeoverAdvised === true ? takeoverHint(action) : null
   const takeover = mayTakeOver ? TAKEOVER_HINT : null
   const standby = advisesStandbyLogin(advice).now ? STANDBY_HINT : null
   const isLost = advice.steps.some(({ type }) => type === "find-devices")
