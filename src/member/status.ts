@@ -288,6 +288,7 @@ export class StatusReport {
       isElectingThroughStorage: this.#isElectingThroughStorage(),
       electionEndsMs: view.at.wall + replicatedLog.electionLeftMs,
       holderWillResend: this.#holderWillResend(view),
+      ownTakeoverFromMs: view.planner.ownTakeoverFromMs(view.at),
       endedOnDisk: () => this.#endedOnDisk(),
       caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,

@@ -8,6 +8,7 @@ import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
 import { endpoint } from "../../cluster/simulate/world/endpoint.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Cluster } from "../helpers/simulated-cluster.ts"
+import { CONFIRM_OPTIONAL_MS } from "../../src/core/refresh/timings.ts"
 import { Apart } from "./storage-household.ts"
 
 async function idleDesk(): Promise<Apart> {
@@ -292,7 +293,8 @@ describe("a takeover", () => {
       // A user's command tries a failed storage once more.
       expect(await timeOf(apart, run)).toBeLessThanOrEqual(how === "fails" ? storage.callMs : 0)
     }
-    await home.runFor(5_000)
+    // The request follows one more attempt to reach a quorum.
+    await home.runFor(how === "fails" ? 5_000 : CONFIRM_OPTIONAL_MS + 1_000)
     expect(home.world.server.counts.refreshes).toBe(1)
   })
 })

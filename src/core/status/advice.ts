@@ -192,11 +192,20 @@ function stepsFor(
   // The storage is intact, and only another device can bring this one up to date.
   if (storageProblem === "device_behind") return stepsAfterRestore(status)
   // The cause of an in-doubt refresh may be the server's last response.
-  const isInDoubt = stage !== "relogin" && reason !== "restored" && inDoubtSince !== null
+  const isInDoubt =
+    stage !== "relogin" &&
+    reason !== "restored" &&
+    inDoubtSince !== null &&
+    !resendAwaitsQuorum(status)
   return withStandbyLogin(status, [
     ...(storageProblem === null ? [] : [{ type: "fix-storage", problem: storageProblem } as const]),
     ...stepsForSharedLogin(status, isInDoubt ? "in_doubt" : reason),
   ])
+}
+
+/** True if a quorum would bring the resend, without the risk of the takeover that is offered. */
+export function resendAwaitsQuorum({ cause, takeoverAdvised }: StageStatus): boolean {
+  return takeoverAdvised === true && cause === "no_quorum"
 }
 
 function getsTokens(status: AdviceStatus): boolean {
@@ -214,6 +223,7 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
   const toLogIn = stepsToLogIn(status, reason)
   if (loginNeedsQuorum(status, reason))
     return stepsWithoutQuorum(status).toSpliced(1, 0, ...toLogIn)
+  if (resendAwaitsQuorum(status)) return [...stepsWithoutQuorum(status), { type: "take-over" }]
   // A resend is planned for when the lost request can't arrive any more. A takeover would race it.
   const isTooEarly = status.nextAttemptAt != null && status.takeoverAdvised !== true
   if (reason === "in_doubt" && isTooEarly) return toLogIn

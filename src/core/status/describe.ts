@@ -8,7 +8,7 @@
 import { sanitizeLine } from "../base/errors.ts"
 import { offeredActions, type StageAction } from "./actions.ts"
 import type { Advice, AdviceStatus, Precaution, StageStatus } from "./advice-types.ts"
-import { advise, advisePage, advisesStandbyLogin } from "./advice.ts"
+import { advise, advisePage, advisesStandbyLogin, resendAwaitsQuorum } from "./advice.ts"
 import {
   actionsOfPrecaution,
   describeAction,
@@ -236,7 +236,8 @@ function detailOf(status: StageStatus, advice: Advice, texts: PageTexts): string
 function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string | null {
   const { reason, steps } = advice
   const [first] = steps
-  if (status.takeoverAdvised === true && first?.type !== "open-holder") return texts.takeover
+  const hasSaferStep = first?.type === "open-holder" || resendAwaitsQuorum(status)
+  if (status.takeoverAdvised === true && !hasSaferStep) return texts.takeover
   if (first?.type === "take-over-unused") return texts.restoredAlone
   const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0
   const usual = reason === null ? null : texts.actions[reason]

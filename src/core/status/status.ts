@@ -113,6 +113,8 @@ export interface StageView {
    * would be no sooner than a planned resend, or would surely revoke the grant.
    */
   readonly takeoverFromMs?: number | undefined
+  /** The same for the holder itself, while its resend waits for a quorum. */
+  readonly ownTakeoverFromMs?: number | null | undefined
   /**
    * True if this member refreshes without a quorum, because a second use of the refresh token is
    * harmless.
@@ -254,7 +256,7 @@ function stageOf(given: StageView): DerivedStage {
     return { ...stageNow("ready", "restored", endsMs), isEnding: true }
   }
   if (view.isWitness === true && !view.stopped) return stageNow("ready", hiddenProblem(view))
-  if (wallMs >= endsMs) return stageWithoutToken(view, endsMs)
+  if (wallMs >= endsMs) return withOwnTakeover(view, stageWithoutToken(view, endsMs))
   const isLockOpen = lock !== null && lock.doubt === null && !view.stopped
   return isLockOpen
     ? { stage: "refreshing", cause: state.lastFailure, untilMs: endsMs }
@@ -398,7 +400,17 @@ function stageAfterRefusal(cause: CauseCode, pair: TokenPair | null): DerivedSta
   return stageNow(isEnded ? "relogin" : "connecting", cause)
 }
 
-/** Only a member that is up to date advises a takeover. */
+/** A holder that finds no quorum doesn't resend by itself, so it asks the user. */
+function withOwnTakeover(view: StageView, derived: DerivedStage): DerivedStage {
+  const { isElectingThroughStorage, ownTakeoverFromMs, quorum, stopped, wallMs } = view
+  if (ownTakeoverFromMs == null || quorum || stopped || isElectingThroughStorage) return derived
+  const fromMs = Math.max(ownTakeoverFromMs, (view.waitSinceMs ?? wallMs) + EXPLAIN_MS)
+  if (wallMs < fromMs) return { ...derived, untilMs: Math.min(derived.untilMs ?? Infinity, fromMs) }
+  const cause = derived.stage === "relogin" ? derived.cause : "no_quorum"
+  return { ...derived, cause, takeoverAdvised: true }
+}
+
+/** With a quorum, only a member that is up to date advises a takeover. */
 function stageInDoubt(view: StageView, doubt: InDoubtRefresh, endsMs: number): DerivedStage {
   const derived = stageWhileWaiting(view, doubtCause(view, doubt), endsMs)
   const fromMs = view.quorum && view.caughtUp ? takeoverAdvisedFromMs(view, doubt, derived) : null

@@ -29,6 +29,10 @@ export type TakeOverPreview =
 
 export interface TakeOverFacts {
   readonly quorum: boolean
+  /** True if this member has reported its refresh as in doubt, which the log may not know. */
+  readonly hasOwnDoubt?: boolean
+  /** True if this member uses a pair that the log lacks. */
+  readonly isAhead?: boolean
   /** True if this member still has the previous pair, and its refresh token wasn't used. */
   readonly hasPrevious?: boolean
 }
@@ -40,7 +44,7 @@ export interface TakeOverFacts {
 export function previewTakeOver(
   state: ClusterState,
   self: MemberId,
-  { hasPrevious = false, quorum }: TakeOverFacts,
+  { hasOwnDoubt = false, hasPrevious = false, isAhead = false, quorum }: TakeOverFacts,
 ): TakeOverPreview {
   const { pair, dead, lock, provider, spenders } = state
   if (pair === null) return { type: "hopeless" }
@@ -51,8 +55,10 @@ export function previewTakeOver(
     return { type: "risky", because: "refused", holder: hasPrevious ? pair.by : null }
   }
   if (allowsTakeover(provider)) return { type: "safe" }
-  if (lock === null && !quorum) return { type: "risky", because: "no_quorum", holder: null }
-  if (lock?.doubt != null) return { type: "risky", because: "in_doubt", holder: lock.holder }
+  const needsLock = lock === null || (isAhead && lock.holder === self)
+  if (needsLock && !quorum) return { type: "risky", because: "no_quorum", holder: null }
+  if (lock !== null && (lock.doubt !== null || hasOwnDoubt))
+    return { type: "risky", because: "in_doubt", holder: lock.holder }
   if (lock !== null && lock.holder !== self)
     return { type: "risky", because: "open_turn", holder: lock.holder }
   // An earlier holder was removed or its lock was replaced, and its response never came.

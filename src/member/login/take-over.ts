@@ -81,7 +81,7 @@ export class TakeOverCommand {
     }
     // The consent was for the old pair. The new one is refreshed as usual, if that is due.
     if (hasNewPair) loginRunner.used()
-    else loginRunner.decide({ type: "consent", previous })
+    else loginRunner.decide({ type: "consent", isSafe: risk.type === "safe", previous })
     return risk
   }
 
@@ -94,14 +94,23 @@ export class TakeOverCommand {
       () => true,
       () => false,
     )
-    return this.#assess({ isConfirmed })
+    return isConfirmed ? this.#assessWithLeader() : this.#assess({ isConfirmed })
+  }
+
+  /** A read of the storage needs no leader, but a takeover is safe only under a lock. */
+  async #assessWithLeader(): Promise<Assessment> {
+    const { loginRunner, views } = this.#options
+    await views.tryUntil(() => loginRunner.planner.hasLeader, QUORUM_MS)
+    return this.#assess({ isConfirmed: true })
   }
 
   async #confirmAndAssess(): Promise<Assessment> {
     const { views } = this.#options
+    const { type } = this.#assess({ isConfirmed: false }).risk
     // No other result advises a login, and a peer may already have one.
-    if (this.#assess({ isConfirmed: false }).risk.type === "hopeless") await views.awaitPeers()
-    return this.#assess({ isConfirmed: await views.tryConfirm() })
+    if (type === "hopeless") await views.awaitPeers()
+    const isConfirmed = await views.tryConfirm()
+    return isConfirmed && type !== "safe" ? this.#assessWithLeader() : this.#assess({ isConfirmed })
   }
 
   #takePreview(): Seen | null {
@@ -114,8 +123,9 @@ export class TakeOverCommand {
     const { loginRunner, previousTokens, rejoin } = this.#options
     const { commands, planner } = loginRunner
     const previous = planner.wasPreviousRejected ? null : previousTokens.untriedPrevious()
-    const quorum = isConfirmed && !rejoin.waitsForOthers
-    return { previous, risk: commands.previewTakeOver({ quorum, hasPrevious: previous !== null }) }
+    const quorum = isConfirmed && planner.hasLeader && !rejoin.waitsForOthers
+    const facts = { ...planner.takeoverFacts, quorum, hasPrevious: previous !== null }
+    return { previous, risk: commands.previewTakeOver(facts) }
   }
 }
 

@@ -36,7 +36,7 @@ import { nextKeys } from "../state/token-keys.ts"
 import type { LockWatch } from "./lock-watch.ts"
 import type { JournalReader } from "./records.ts"
 import type { AttemptResult } from "./result.ts"
-import { GOING_TO_SLEEP, type SendConditions, TOO_LATE } from "./send-gate.ts"
+import { GOING_TO_SLEEP, type SendConditions, TOO_LATE, UNCONFIRMED } from "./send-gate.ts"
 import type { OfflineSender } from "./send-offline.ts"
 import type { RefreshSender } from "./send.ts"
 import type { Targets } from "./targets.ts"
@@ -372,7 +372,7 @@ function isOtherLogin(before: TokenPair | null, now: TokenPair | null): boolean 
 
 /** An attempt that became unnecessary or was put off is not reported as a failure. */
 function isWithdrawn(end: Exclude<AttemptResult, "busy"> | LocalFallbackOutcome): boolean {
-  return end.type === "unsent" && (end.cause === TOO_LATE || end.cause === GOING_TO_SLEEP)
+  return end.type === "unsent" && [TOO_LATE, GOING_TO_SLEEP, UNCONFIRMED].includes(end.cause)
 }
 
 // Reports how each refresh attempt of this member ended, how long it took and how long it waited

@@ -112,6 +112,7 @@ export type Refusal =
 
 /** The causes of attempts that were withdrawn, and haven't failed. */
 export const GOING_TO_SLEEP: CauseCode = "going_to_sleep"
+export const UNCONFIRMED: CauseCode = "no_quorum"
 export const TOO_LATE: CauseCode = "too_late"
 
 /** The earlier requests of this member with the same refresh token. */

@@ -37,6 +37,7 @@ import {
   type Refusal,
   sendIfAllowed,
   TOO_LATE,
+  UNCONFIRMED,
   type SendGate,
 } from "./send-gate.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -306,8 +307,9 @@ export class RefreshSender {
         return { type: "unsent", cause: GOING_TO_SLEEP }
       case "spent-by-peer":
         return { type: "unsent", cause: "spent_elsewhere" }
-      case "superseded":
       case "needs-lock":
+        return { type: "unsent", cause: UNCONFIRMED }
+      case "superseded":
         return gate.isOver()
           ? { type: "unsent", cause: TOO_LATE }
           : this.checkJournal(lock, TOO_LATE)

@@ -81,6 +81,7 @@ export type SendVerdict =
   | "ask-quorum"
   | "superseded"
   | "paused"
+  /** The member has no lock, or no quorum confirms that it still has it. */
   | "needs-lock"
   | "worker-busy"
   | "already-granted"
@@ -108,7 +109,7 @@ export function maySend(state: SendState): SendVerdict {
   // Has another member used it? Consent covers a possible replay, not a certain one.
   if (policy === "multi-use") return "send"
   if (state.quorum === "unasked" && !toleratesReplay(policy)) return "ask-quorum"
-  if (state.quorum === "unreachable" && needsQuorum(state)) return "paused"
+  if (state.quorum === "unreachable" && needsQuorum(state)) return "needs-lock"
   if (peers === "unasked") return "ask-peers"
   return peers === "nothing-newer" ? "send" : "spent-by-peer"
 }

@@ -22,11 +22,17 @@ import { rankOfSends } from "../send-count.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
 import { backoffMs } from "./retry-times.ts"
 import type { PlannerEffect } from "./types.ts"
+import { isInLog } from "./uncommitted-doubt.ts"
 
 export type OwnStep =
   | Extract<PlannerEffect, { type: "spend" | "judge" }>
-  /** Propose this report until the log shows it. */
-  | { readonly type: "report"; readonly lock: RefreshLock; readonly entry: ReportEntry }
+  /** Propose this report until the log shows it. At `resendMs`, a resend is due even without it. */
+  | {
+      readonly type: "report"
+      readonly lock: RefreshLock
+      readonly entry: ReportEntry
+      readonly resendMs?: number
+    }
   | { readonly type: "wait"; readonly untilMs: number }
   | null
 
@@ -52,6 +58,10 @@ export interface OwnContext {
   readonly earlyResend: EarlyResend
   /** True if the login is in use. For an unused login, a second request isn't worth the risk. */
   readonly wanted: boolean
+  /** The lock with this member's own in-doubt reports, which the log may lack. */
+  readonly known: LockWithGiveUpTime | null
+  /** True if a request under that lock would now be within the server's grace window. */
+  readonly isInWindow: boolean
   /** True if this run has the newest entries of the log and hears a leader. */
   readonly heard: boolean
   /**
@@ -82,6 +92,10 @@ export class OwnLock {
   /** Infinity unless the newest request under this lock has failed to connect. */
   #reconnectFromMs = Infinity
   #isAllowedOnce = false
+  /** False while the lock is known only from the disk, where later entries may follow it. */
+  #wasCurrent = false
+  /** The report of the newest outcome. A resend may begin before it is committed. */
+  #report: ReportEntry | null = null
   #failures = 0
 
   constructor(self: MemberId, random: Random) {
@@ -103,6 +117,8 @@ export class OwnLock {
       this.#failures = 0
       this.#resendAfterMs = -Infinity
       this.#reconnectFromMs = Infinity
+      this.#wasCurrent = ours
+      this.#report = null
     }
   }
 
@@ -113,6 +129,11 @@ export class OwnLock {
   allow(): boolean {
     if (this.#number !== null) this.#isAllowedOnce = true
     return this.#number !== null
+  }
+
+  /** Ends the backoff of a first request that didn't leave. */
+  endPause(): void {
+    if (this.#phase.type === "unsent") this.#phase = { ...this.#phase, againMs: -Infinity }
   }
 
   holds(lock: RefreshLock | null): boolean {
@@ -134,7 +155,8 @@ export class OwnLock {
     const againMs = at.now + backoffMs(this.#failures, this.#random)
     if (lock.doubt === null) this.#phase = { type: "unsent", cause, againMs }
     else {
-      this.#phase = { type: "reported" }
+      const entry = this.#report
+      this.#phase = entry === null ? { type: "reported" } : { type: "reporting", entry }
       this.#resendAfterMs = againMs + RESEND_RETRY_MS
       this.#sendsBeforeResend = Infinity
     }
@@ -148,7 +170,7 @@ export class OwnLock {
     const phase = this.#phase
     if (phase.type === "unsent")
       this.#phase = { ...phase, againMs: Math.min(phase.againMs, this.#reconnectFromMs) }
-    else if (phase.type === "reported")
+    else if (this.awaitsResend)
       this.#resendAfterMs = Math.min(this.#resendAfterMs, this.#reconnectFromMs)
   }
 
@@ -158,6 +180,7 @@ export class OwnLock {
     // The pair is here, so the refresh is no longer in doubt, even if the log still says so.
     // Sending the old refresh token again would revoke the new pair.
     this.#phase = entry.type === "result" ? { type: "working" } : { type: "reporting", entry }
+    if (entry.type === "report") this.#report = entry
   }
 
   /**
@@ -174,6 +197,15 @@ export class OwnLock {
     return this.#number !== null && this.#phase.type === "working"
   }
 
+  /** True if this member's refresh is in doubt, and no attempt is in progress. */
+  get awaitsResend(): boolean {
+    const phase = this.#phase
+    if (this.#number === null) return false
+    return phase.type === "reporting"
+      ? phase.entry.report.type === "in-doubt"
+      : phase.type === "reported"
+  }
+
   /** True until the log has the outcome of the last request under this member's refresh lock. */
   get isUnreported(): boolean {
     return this.#number !== null && this.#phase.type !== "reported"
@@ -182,6 +214,7 @@ export class OwnLock {
   /** Returns the next step for the current refresh lock. The caller performs it at once. */
   next(lock: LockWithGiveUpTime | null, context: OwnContext, at: ClockReadings): OwnStep {
     if (lock === null || lock.number !== this.#number) return null
+    this.#wasCurrent ||= context.heard
     const phase = this.#phase
     switch (phase.type) {
       case "fresh":
@@ -197,7 +230,8 @@ export class OwnLock {
           return { type: "wait", untilMs: phase.againMs }
         return context.wanted ? this.#send(lock) : null
       case "reporting":
-        if (!isInLog(phase.entry, lock)) return { type: "report", lock, entry: phase.entry }
+        if (!isInLog(phase.entry.report, lock))
+          return this.#beforeCommit(lock, phase.entry, context, at)
         this.#phase = { type: "reported" }
         return this.#resend(lock, context, at)
       case "reported":
@@ -205,6 +239,20 @@ export class OwnLock {
       case "working":
         return null
     }
+  }
+
+  /** Only the requests that need no quorum may overtake the report. */
+  #beforeCommit(
+    lock: RefreshLock,
+    entry: ReportEntry,
+    context: OwnContext,
+    at: ClockReadings,
+  ): OwnStep {
+    const { known } = context
+    const report = { type: "report", lock, entry } as const
+    if (known === null || !this.awaitsResend) return report
+    const step = this.#resend(known, { ...context, heard: false }, at)
+    return step?.type === "wait" ? { ...report, resendMs: step.untilMs } : (step ?? report)
   }
 
   #send(lock: RefreshLock): OwnStep {
@@ -235,8 +283,9 @@ export class OwnLock {
     const { policy, currentPair, wanted, heard, refused } = context
     if (this.#isAllowedOnce) return this.#send(lock)
     // Only the newest state of the log justifies the risk of a second request. The state on a
-    // restored disk may be older.
-    if (policy === null || currentPair === null || !wanted || !heard) return null
+    // restored disk may be older. But a grace window can't wait for a leader.
+    if (!heard && !(context.isInWindow && this.#wasCurrent)) return null
+    if (policy === null || currentPair === null || !wanted) return null
     const settings = { ...context, policy }
     const againMs = ownResendFromMs(settings, lock, currentPair, at.wall)
     if (againMs === null) return null
@@ -252,14 +301,4 @@ export class OwnLock {
     this.#resendAfterMs = at.now + REQUEST_LIFE_MS
     return this.#send(lock)
   }
-}
-
-/**
- * True if the log already has this in-doubt state, or has one that this report can't resolve. In
- * the second case this disk knows less than the log, as a restored backup does: its journal doesn't
- * mention the first request.
- */
-function isInLog({ report }: ReportEntry, { doubt }: RefreshLock): boolean {
-  if (doubt === null || report.type === "rejected") return false
-  return report.type !== "in-doubt" || rankOfSends(doubt.sends) >= rankOfSends(report.sends)
 }

@@ -9,6 +9,7 @@ import type { RefreshNeeds } from "./needs.ts"
 import type { StepOutput } from "./step-output.ts"
 import type { PlannerOptions } from "./types.ts"
 import type { PairInUse } from "./pair-in-use.ts"
+import type { UncommittedDoubt } from "./uncommitted-doubt.ts"
 import type { UncommittedPairs } from "./uncommitted.ts"
 import type { PendingTakeoverConsent } from "./unused-consent.ts"
 
@@ -19,6 +20,7 @@ export interface PlannerParts {
   readonly own: OwnLock
   readonly offline: LocalFallbackRefresh
   readonly uncommitted: UncommittedPairs
+  readonly uncommittedDoubt: UncommittedDoubt
   readonly pairInUse: PairInUse
   readonly retryTimes: RetryTimes
   readonly connection: ConnectionRetry

@@ -157,6 +157,17 @@ function resendWindow(
   return fromMs < untilMs ? { fromMs, untilMs } : null
 }
 
+/** True if a resend that leaves now arrives within the server's grace window. */
+export function isInGraceWindow(
+  policy: ReplayPolicy | null,
+  lock: RefreshLock | null,
+  nowMs: number,
+): boolean {
+  const sentAtMs = lock?.doubt?.sentAtMs ?? null
+  if (policy?.type !== "grace" || sentAtMs === null) return false
+  return nowMs < sentAtMs + usableWindowMs(policy.windowSeconds)
+}
+
 /**
  * Says when a refresh worker sends the refresh token a second time, while it still waits for the
  * first response.

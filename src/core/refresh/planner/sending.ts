@@ -9,6 +9,7 @@ import { withCorrectedIssueDate } from "../issue-date.ts"
 import { lacksRefreshToken } from "../state/members.ts"
 import { NO_LOCK } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
+import { isInGraceWindow } from "./resend-rules.ts"
 import type { PlannerView } from "./step-output.ts"
 
 export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
@@ -33,7 +34,9 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   const refused = currentPair === null ? null : offline.refusalOf(currentPair.lineage)
   const earlyResend = options.earlyResend()
   const context = { policy, currentPair, lastResort, earlyResend, wanted, heard, mayRetry, refused }
-  const step = own.next(lock, context, at)
+  const known = parts.uncommittedDoubt.addTo(lock, at)
+  const isInWindow = isInGraceWindow(policy, known, at.wall)
+  const step = own.next(lock, { ...context, known, isInWindow }, at)
   switch (step?.type) {
     case undefined:
       return
@@ -43,6 +46,7 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
     case "judge":
       return output.add(step)
     case "report":
+      output.wakeAt(step.resendMs ?? Infinity)
       return output.proposeEntry(`lock ${step.lock.number}`, step.entry, view)
     case "wait":
       return output.wakeAt(step.untilMs)

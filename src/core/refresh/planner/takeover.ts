@@ -4,16 +4,26 @@
  * log.
  */
 
+import { allowsTakeover } from "../../oauth/policy.ts"
+import { hasKnownHistory } from "../send-count.ts"
 import { isFullMember } from "../state/members.ts"
-import type { ClockReadings, LockNumber, RefreshLock, Report, TokenPair } from "../types.ts"
+import type {
+  ClockReadings,
+  LockNumber,
+  MemberId,
+  RefreshLock,
+  Report,
+  TokenPair,
+} from "../types.ts"
 import type { LocalFallbackOutcome } from "./types.ts"
 import type { PlannerParts } from "./parts.ts"
+import { isInGraceWindow, takeoverFromMs } from "./resend-rules.ts"
 import type { PlannerView } from "./step-output.ts"
 
 export class Takeover {
   readonly #parts: PlannerParts
   /** Set while the consent waits for the refresh lock. It covers only the lock that it names. */
-  #waiting: { readonly replaces: LockNumber | null } | null = null
+  #waiting: { readonly replaces: LockNumber | null; readonly acceptsReuse: boolean } | null = null
   /** What became of the previous refresh token, since the current pair was committed. */
   #previous: "untried" | "sent" | "rejected" = "untried"
 
@@ -30,8 +40,23 @@ export class Takeover {
     return this.#previous === "rejected"
   }
 
-  allow({ at, leader, state }: PlannerView, previous: TokenPair | null): void {
-    const { consent, needs, offline, options, output, own, pairInUse } = this.#parts
+  /**
+   * From when the holder of an in-doubt refresh offers a takeover in place of the resend that waits
+   * for a quorum, epoch ms. Null if this member has no such resend.
+   */
+  insteadOfResendFromMs({ at, state }: PlannerView): number | null {
+    const { own, retryTimes, uncommittedDoubt } = this.#parts
+    if (!own.awaitsResend || state.provider === null) return null
+    const policy = state.provider.settings.replayPolicy
+    const lock = uncommittedDoubt.addTo(retryTimes.lock(state, at), at)
+    if (lock?.doubt == null || !hasKnownHistory(lock.doubt)) return null
+    if (allowsTakeover(state.provider) || isInGraceWindow(policy, lock, at.wall)) return null
+    return takeoverFromMs(lock, null, at.wall)
+  }
+
+  /** @param isSafe true if the user was told that there is no risk. */
+  allow({ at, leader, state }: PlannerView, previous: TokenPair | null, isSafe: boolean): void {
+    const { consent, needs, offline, options, output, pairInUse } = this.#parts
     const pair = pairInUse.pair ?? state.pair
     if (pair === null) return
     // The server has rejected this refresh token permanently, and the user wants it sent once more.
@@ -46,10 +71,23 @@ export class Takeover {
       return output.add({ type: "spend-offline", pair: tried ?? pair, consent: true })
     }
     needs.want({ ...pair, force: true })
+    if (isSafe && !allowsTakeover(state.provider)) return this.#hurry(state.lock)
     consent.given(at)
-    if (own.allow()) return
+    if (this.#allowUnderOwnLock(leader)) return
     if (leader === null) offline.allow()
-    else this.#waiting = { replaces: state.lock?.number ?? null }
+    else this.#waiting = { replaces: state.lock?.number ?? null, acceptsReuse: true }
+  }
+
+  /** Skips the backoff, but leaves every check against a reuse in force. */
+  #hurry(lock: RefreshLock | null): void {
+    if (lock === null) this.#waiting = { replaces: null, acceptsReuse: false }
+    else this.#parts.own.endPause()
+  }
+
+  /** A lock that has brought a pair is used up, even if no leader is there to commit that pair. */
+  #allowUnderOwnLock(leader: MemberId | null): boolean {
+    const { own, pairInUse } = this.#parts
+    return (leader !== null || pairInUse.pair === null) && own.allow()
   }
 
   /**
@@ -59,7 +97,7 @@ export class Takeover {
   lockChanged(lock: RefreshLock | null): void {
     const { consent, own } = this.#parts
     if (this.#waiting === null) return
-    if (!own.allow()) {
+    if (!this.#waiting.acceptsReuse || !own.allow()) {
       if (lock === null || lock.number === this.#waiting.replaces) return
       consent.withdraw()
     }
@@ -90,11 +128,12 @@ export class Takeover {
    * lock.
    */
   planRetry({ at, leader, state: { lock } }: PlannerView): void {
-    const { consent, offline, options, output, own } = this.#parts
+    const { consent, offline, options, output } = this.#parts
     const ownLock = lock?.holder === options.self ? lock.number : null
     const retryAtMs = consent.retryAtMs(ownLock, at)
     if (retryAtMs === null) return
     if (retryAtMs > at.now) output.wakeAt(retryAtMs)
-    else if (!own.allow() && consent.wasLocal && leader === null) offline.allow()
+    else if (!this.#allowUnderOwnLock(leader) && consent.wasLocal && leader === null)
+      offline.allow()
   }
 }

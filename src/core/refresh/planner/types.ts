@@ -99,7 +99,7 @@ export type PlannerInput =
    * The user accepts the risk of sending the refresh token once from this member. If the server has
    * rejected it, the token of `previous` is sent instead. See `PreviousTokens`.
    */
-  | { readonly type: "consent"; readonly previous?: TokenPair | null }
+  | { readonly type: "consent"; readonly isSafe?: boolean; readonly previous?: TokenPair | null }
   /**
    * The machine has slept, or only its network has changed. Earlier messages may be out of date.
    */

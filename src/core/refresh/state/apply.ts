@@ -404,7 +404,7 @@ function applyInherit(
  * Returns the in-doubt state after a report. A second report about the same refresh lock updates
  * the number of requests, but keeps the times of the first one.
  */
-function doubtOf(
+export function doubtOf(
   lock: RefreshLock,
   reported: Extract<Report, { type: "in-doubt" }>,
 ): InDoubtRefresh {

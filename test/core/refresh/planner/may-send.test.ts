@@ -78,7 +78,7 @@ const TABLE: readonly (readonly [string, Change, SendVerdict])[] = [
   ["multi-use, unconfirmed", { ...MULTI_USE, quorum: "unasked" }, "send"],
   ["reject, unconfirmed", { policy: "reject", quorum: "unasked" }, "send"],
   ["idempotent, unconfirmed", { policy: "idempotent", quorum: "unasked" }, "send"],
-  ["a resend without a quorum", { ...RESEND, quorum: "unreachable" }, "paused"],
+  ["a resend without a quorum", { ...RESEND, quorum: "unreachable" }, "needs-lock"],
   ["the same in a grace window", { ...RESEND, quorum: "unreachable", isInWindow: true }, "send"],
   ["the same after a takeover", { ...RESEND, ...CONSENT, quorum: "unreachable" }, "send"],
   ["eager after the attempt", { ...EAGER, quorum: "unreachable" }, "send"],

@@ -19,6 +19,8 @@ const CONTEXT: OwnContext = {
   lastResort: "ask",
   earlyResend: "always",
   wanted: true,
+  known: null,
+  isInWindow: false,
   heard: true,
   mayRetry: false,
   refused: null,

@@ -1,0 +1,150 @@
+// A device tries to reach a quorum before it sends a token from a state that may be old.
+// @module-tag long
+
+import { describe, expect, test } from "vitest"
+
+import {
+  HOUR_MS,
+  Household,
+  type HouseholdOptions,
+} from "../../cluster/simulate/availability/household.ts"
+import { advise } from "../../src/core/status/advice.ts"
+import { describeStage } from "../../src/core/status/describe.ts"
+import { Apart } from "./storage-household.ts"
+
+const MINUTE_MS = 60_000
+const GRACE = { type: "grace", windowSeconds: 30, answers: "same" } as const
+
+/** The laptop is on, and its token has expired. */
+async function expired(options: Partial<HouseholdOptions> = {}): Promise<Apart> {
+  const home = await Household.loggedIn({ invited: ["full"], hasStorageWitness: true, ...options })
+  const apart = new Apart(home)
+  await home.runFor(2 * HOUR_MS)
+  await apart.on(apart.laptop)
+  return apart
+}
+
+/** A proxy responds to the laptop with a 502, and the laptop loses the storage before any resend. */
+async function failAndCutOff(apart: Apart, report: "committed" | "uncommitted"): Promise<void> {
+  const { home, laptop, storage } = apart
+  const { server } = home.world
+  const { posts } = server.counts
+  server.setFaults({ outage: { status: 502 } })
+  laptop.application.session.getToken().catch(() => {})
+  const isDue = (): boolean =>
+    report === "committed" ? laptop.status().inDoubtSince !== null : server.counts.posts > posts
+  await home.runUntil(isDue, home.nowMs + MINUTE_MS)
+  storage.unreachableFrom.add(laptop.member)
+  server.setFaults({ outage: null })
+  await home.runFor(1_000)
+  expect(server.counts.posts).toBe(posts + 1)
+  expect(laptop.status().inDoubtSince !== null).toBe(report === "committed")
+}
+
+test.each(["offline", "without the storage"])(
+  "a holder that was %s doesn't resend after a takeover",
+  async (away) => {
+    const apart = await expired()
+    const { desk, home, laptop, storage } = apart
+    await failAndCutOff(apart, "committed")
+    laptop.member.offline = away === "offline"
+    await apart.open(desk)
+    await home.runFor(7 * MINUTE_MS)
+
+    expect(await apart.run(desk, "take-over", { preview: false })).toEqual({
+      type: "risky",
+      because: "in_doubt",
+      holder: laptop.member.id,
+    })
+    expect(await apart.getsToken(desk)).toBe(true)
+    apart.off(desk)
+    laptop.member.offline = false
+    storage.unreachableFrom.clear()
+
+    expect(await apart.getsToken(laptop)).toBe(true)
+    await home.runFor(5 * MINUTE_MS)
+    expect(home.world.server.counts.revoked).toBe(0)
+  },
+)
+
+describe.each(["committed", "uncommitted"] as const)("a holder whose report is %s", (report) => {
+  test("resends only once it has a quorum again", async () => {
+    const apart = await expired()
+    await failAndCutOff(apart, report)
+
+    expect(await apart.getsToken(apart.laptop, 5 * MINUTE_MS)).toBe(false)
+    apart.storage.unreachableFrom.clear()
+
+    expect(await apart.getsToken(apart.laptop)).toBe(true)
+  })
+
+  test("is offered a takeover after the safe steps, which works without a quorum", async () => {
+    const apart = await expired()
+    const { desk, home, laptop, storage } = apart
+    await failAndCutOff(apart, report)
+    await home.runFor(140_000)
+    expect(laptop.status().takeoverAdvised).toBeUndefined()
+
+    await home.runFor(15_000)
+    for (let seconds = 0; seconds < 90; seconds += 1) {
+      expect(laptop.status()).toMatchObject({ cause: "no_quorum", takeoverAdvised: true })
+      await home.runFor(1_000)
+    }
+    const steps = advise(laptop.status()).steps.map(({ type }) => type)
+    expect([steps[0], steps.at(-1)]).toEqual(["fix-storage", "take-over"])
+    const offer = describeStage(laptop.status()).actions.find(({ type }) => type === "take-over")
+    expect(offer?.warning).toMatch(/processed a lost request.*resent it.*older than 0\.11\.0/)
+
+    for (const because of ["in_doubt", "no_quorum"]) {
+      expect(await apart.run(laptop, "take-over", { preview: false })).toMatchObject({ because })
+      expect(await apart.getsToken(laptop)).toBe(true)
+      await home.runFor(HOUR_MS)
+    }
+    storage.unreachableFrom.clear()
+    expect(await apart.visits(laptop, desk)).toEqual([true, true])
+    expect(home.world.server.counts.revoked).toBe(0)
+  })
+
+  test("resends within a grace period without a quorum", async () => {
+    const apart = await expired({ policy: GRACE })
+    const { desk, laptop, storage } = apart
+    await failAndCutOff(apart, report)
+
+    expect(await apart.getsToken(laptop, 20_000)).toBe(true)
+
+    storage.unreachableFrom.clear()
+    expect(await apart.visits(laptop, desk)).toEqual([true, true])
+  })
+})
+
+test("a takeover that is shown as safe allows no resend", async () => {
+  const apart = await expired()
+  const { home, laptop } = apart
+  const { server } = home.world
+  const { posts } = server.counts
+  home.world.setRoute({ replyLost: 1 })
+  await apart.getsToken(laptop, 10_000)
+
+  expect(await apart.run(laptop, "take-over", { preview: false })).toEqual({ type: "safe" })
+  await home.runFor(3 * MINUTE_MS)
+
+  expect(laptop.status().inDoubtSince).not.toBeNull()
+  expect(server.counts.posts).toBe(posts + 1)
+})
+
+test("an eager device whose network returns reads the storage before it sends", async () => {
+  const apart = await expired({ fallback: "eager" })
+  const { desk, home, laptop } = apart
+  laptop.member.offline = true
+  await apart.open(desk)
+  expect(await apart.getsToken(desk)).toBe(true)
+  apart.off(desk)
+  expect(await apart.getsToken(laptop)).toBe(false)
+  await home.runFor(10 * MINUTE_MS)
+
+  laptop.member.offline = false
+
+  expect(await apart.getsToken(laptop)).toBe(true)
+  await home.runFor(MINUTE_MS)
+  expect(apart.harm).toEqual([])
+})
