@@ -7,7 +7,7 @@ import { QuorateError } from "../core/base/errors.ts"
 import type { ExportTarget } from "../core/ports/commands.ts"
 import type { Epoch } from "../core/refresh/types.ts"
 import type { KeepAccessToken, LoginFacts, SessionHandover } from "../session/handover-types.ts"
-import type { LoginOptions, ServerTokens, Session, Token } from "../session/types.ts"
+import type { LoginOptions, Removal, ServerTokens, Session, Token } from "../session/types.ts"
 
 export type { ExportTarget, MovingLogin } from "../core/ports/commands.ts"
 export type { KeepAccessToken, LoginFacts } from "../session/handover-types.ts"
@@ -20,6 +20,14 @@ export function loginFactsOf(session: object): LoginFacts {
 /** See {@link SessionHandover.catchUp}. Does nothing for a session that lacks it. */
 export async function catchUp(session: Session): Promise<void> {
   await (session as Partial<SessionHandover>).catchUp?.()
+}
+
+/** See {@link SessionHandover.removeStolen}. */
+export async function removeStolenMember(
+  session: Session,
+  ...removal: Parameters<SessionHandover["removeStolen"]>
+): Promise<Removal> {
+  return handoverOf(session).removeStolen(...removal)
 }
 
 /** See {@link SessionHandover.exportLogin}. */

@@ -6,7 +6,7 @@ import type { TokenResponse } from "../core/oauth/types.ts"
 import type { ExportTarget } from "../core/ports/commands.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Epoch } from "../core/refresh/types.ts"
-import type { LoginOptions, ServerTokens, Token } from "./types.ts"
+import type { LoginOptions, Removal, ServerTokens, Token } from "./types.ts"
 
 /** What the server said about the login, apart from its tokens. */
 export type LoginFacts = Pick<CurrentToken, "serverFields" | "target" | "targets">
@@ -18,6 +18,16 @@ export interface SessionHandover {
   /** See `Administration.catchUp`. */
   catchUp(): Promise<void>
   loginFacts(): LoginFacts
+  /**
+   * `removeMember` with `compromised`.
+   *
+   * @param beforeRemoval runs after the revocation, for example to recover the quorum.
+   */
+  removeStolen(
+    id: string,
+    keep: readonly string[],
+    beforeRemoval: () => Promise<void>,
+  ): Promise<Removal>
   /**
    * Has the primary process persist the login for the target, then logs out without revoking it.
    *

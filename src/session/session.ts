@@ -448,6 +448,16 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     await this.#parts.coordinator.catchUp()
   }
 
+  removeStolen(
+    id: string,
+    keep: readonly string[],
+    beforeRemoval: () => Promise<void>,
+  ): Promise<Removal> {
+    const [{ coordinator }, closed] = [this.#parts, this.#closing.signal]
+    const dependencies = { beforeRemoval, closed, coordinator, provider: this.#provider }
+    return removeMember(id, { compromised: true, keep }, dependencies)
+  }
+
   loginFacts(): LoginFacts {
     const { serverFields, target, targets } = this.#parts.coordinator.token() ?? {}
     return { serverFields, target, targets }

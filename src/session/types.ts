@@ -232,9 +232,9 @@ export interface Session {
    */
   logout(): Promise<void>
   /**
-   * Logs out on every member. With `revoke`, also revokes the grant, which invalidates every copy
-   * of its tokens. `revoked` is false if the authorization server didn't confirm the revocation,
-   * and null if none was requested.
+   * Logs out on every member. With `revoke`, also revokes the grant of the current login. `revoked`
+   * is false if the authorization server didn't confirm that, or if another member may have a newer
+   * token, as without a quorum. It is null if no revocation was requested.
    */
   logout(options: LogoutOptions): Promise<Pick<Removal, "revoked">>
   /**

@@ -60,7 +60,8 @@ test("a device that reaches no other one ends the login at the server at once", 
   const ended = cluster.at(0).revoke()
   await cluster.finish(ended)
 
-  expect(await ended).toBe(true)
+  // The others may have a newer token.
+  expect(await ended).toBe(false)
   expect(cluster.world.server.isRevoked(1)).toBe(true)
 })
 

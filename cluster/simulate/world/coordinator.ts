@@ -42,7 +42,8 @@ export function simulatedCoordinator(options: ClusterCoordinatorOptions): Simula
     leaveTicket: (lifetimeMs) => coordinator.run("leave-ticket", { lifetimeMs }),
     renounce: () => coordinator.run("renounce", {}),
     leave: () => coordinator.run("leave", {}),
-    remove: (member, holderIsGone) => coordinator.run("remove", { member, holderIsGone }),
+    remove: async (member, holderIsGone) =>
+      void (await coordinator.run("remove", { member, holderIsGone })),
     revoke: () => coordinator.run("revoke", {}),
   }
   return Object.assign(coordinator, methods)

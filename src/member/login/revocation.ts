@@ -17,8 +17,10 @@ import type { SendExchange } from "../../core/ports/token-endpoint.ts"
 import type { SurveyResponse } from "../../core/ports/transport.ts"
 import { type BlobName, REVOCATION_BLOBS } from "../../core/ports/storage.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
-import type { Epoch, Lineage, MemberId, TokenPair } from "../../core/refresh/types.ts"
+import { hadNewerPair, mayHaveSuccessor } from "../../core/refresh/state/missed-grants.ts"
+import type { Epoch, Lineage, MemberId, TokenPair, TokenVersion } from "../../core/refresh/types.ts"
 import type { LocalLogout } from "./local-logout.ts"
+import type { Confirmation } from "../raft/confirmation.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import type { ReplicatedLog } from "../raft/replicated-log.ts"
 import type { LogViews } from "../raft/views.ts"
@@ -34,6 +36,7 @@ import type { MemberStore } from "../store.ts"
 import type { CurrentEndpoint } from "../types.ts"
 
 export interface RevocationOptions {
+  readonly confirm: () => Promise<Confirmation>
   readonly send: SendExchange
   readonly endpoint: CurrentEndpoint
   readonly stateMachine: StateMachine
@@ -47,9 +50,15 @@ const TIMEOUT_MS = 20_000
  *   it there.
  */
 export async function revokeLogin(options: RevocationOptions): Promise<boolean> {
-  const secret = secretOf(options.stateMachine, options.stateMachine.state.pair)
-  await options.logout()
-  return secret !== null && (await revoked(options, secret)) === true
+  const { confirm, logout, stateMachine } = options
+  let confirmation = await confirm()
+  const { pair } = stateMachine.state
+  const secret = secretOf(stateMachine, pair)
+  await logout()
+  if (pair === null || secret === null) return false
+  if (confirmation.isExpired) confirmation = await confirm()
+  const isOver = (await revoked(options, secret, confirmation)) === true
+  return isOver && !hadNewerPair(stateMachine.state, pair)
 }
 
 /** Returns null if there is no login, or if this member may not open its refresh token. */
@@ -61,10 +70,11 @@ function secretOf(stateMachine: StateMachine, pair: TokenPair | null): RefreshSe
 async function revoked(
   { endpoint, send }: { readonly endpoint: CurrentEndpoint; readonly send: SendExchange },
   secret: RefreshSecret,
+  confirmation: Confirmation,
 ): Promise<boolean | null> {
   try {
-    return await sendRevocation(endpoint(), secret, async (request) => {
-      const ask = () => send(request, { claim: () => true, timeoutMs: TIMEOUT_MS })
+    return await sendRevocation(endpoint(), secret, confirmation, async (request, claim) => {
+      const ask = () => send(request, { claim, timeoutMs: TIMEOUT_MS })
       const exchange = await ask()
       // A second revocation does no harm.
       return isOutage(exchange) ? ask() : exchange
@@ -84,6 +94,7 @@ export interface PendingRevocationsOptions {
   readonly identity: Identity
   readonly planner: RefreshPlanner
   readonly proposals: Proposals
+  readonly self: MemberId
   readonly send: SendExchange
   readonly stateMachine: StateMachine
   readonly storage: MemberStore
@@ -115,6 +126,11 @@ interface PendingRevocation {
   readonly isKnownToPeers?: boolean
 }
 
+interface SeenPair extends TokenVersion {
+  readonly lineage: Lineage
+  readonly mayHaveSuccessor: boolean
+}
+
 type StoredRevocation = Omit<PendingRevocation, "secret"> & { readonly secret: ReleasedSecret }
 
 const CONTEXT = "quorate unended login"
@@ -135,8 +151,8 @@ export class PendingRevocations {
   readonly #options: PendingRevocationsOptions
   /** The user may have logged in again and logged out again before the server responded. */
   #logins: readonly PendingRevocation[]
-  /** The refresh token of the applied state, when that last changed. */
-  #lineage: Lineage | undefined
+  /** The last pair that the applied state had. */
+  #lastPair: SeenPair | null = null
   #pauseMs = PAUSE_MS
   #attempt: Promise<boolean> | null = null
   #cancel: () => void = () => {}
@@ -146,7 +162,7 @@ export class PendingRevocations {
     this.#logins = REVOCATION_BLOBS.flatMap((name) => this.#read(name)).toSorted(
       (a, b) => a.sinceMs - b.sinceMs,
     )
-    this.#lineage = options.views.applied.pair?.lineage
+    this.#notePair()
   }
 
   /**
@@ -168,7 +184,8 @@ export class PendingRevocations {
   async #retry(): Promise<void> {
     const { proposals, replicatedLog, survey, views } = this.#options
     await proposals.until(() => replicatedLog.hasQuorum, CATCH_UP_MS).catch(() => {})
-    const isCurrent = await views.tryConfirm()
+    const confirmation = await views.confirm()
+    const isCurrent = confirmation.hasQuorum
     // The log doesn't have the logins that peers have made for themselves.
     const positions = await survey.ask()
     if (this.#options.isOver()) return
@@ -183,7 +200,7 @@ export class PendingRevocations {
     const hasPeerLogin = [...positions.values()].some((peer) => peer.ownLoginEpoch !== undefined)
     const isBlocked =
       (hasPeerLogin || this.#options.hasStandby?.() === true) && !this.#endsOneLogin()
-    if (logins.length > 0 && !isBlocked) await this.#try(logins)
+    if (logins.length > 0 && !isBlocked) await this.#try(logins, confirmation)
     else if (this.#logins.length > 0 && (!isCurrent || hasPeerLogin)) this.#tryLater()
   }
 
@@ -205,9 +222,13 @@ export class PendingRevocations {
     this.#write(this.#logins.map((one) => (isNews(one) ? { ...one, isKnownToPeers: true } : one)))
   }
 
-  /** Logs out, and revokes the login at the server now or later. Also tries earlier ones again. */
+  /**
+   * Logs out, and revokes the login at the server now or later. Also tries earlier ones again.
+   *
+   * @returns true if the server has confirmed the revocation of what is certainly the newest token.
+   */
   async end(logout: Logout, standby?: DeletedLogin): Promise<boolean> {
-    const { clock, stateMachine } = this.#options
+    const { clock, localLogout, stateMachine, views } = this.#options
     const { epoch, members, pair } = stateMachine.state
     const fields = { sinceMs: clock.wallMs(), epoch }
     const added: PendingRevocation[] = this.#secrets().map((secret) => ({ ...fields, secret }))
@@ -224,21 +245,53 @@ export class PendingRevocations {
     }
     // After the logout no member has the refresh token any more.
     if (added.length > 0) this.#add(added)
+    const loggingOut = logout.logOut()
+    const { endedEpoch } = localLogout
+    const confirming = views.confirm()
     try {
-      await logout.logOut()
+      await loggingOut
     } catch (error) {
       // The logout may have taken effect although the disk failed.
       this.#tryLater()
       throw error
     }
+    let confirmation = await confirming
     // This may have begun before the logout.
     await this.#attempt
+    if (confirmation.isExpired) confirmation = await views.confirm()
     const logins = this.#endable()
     const isKnown = added.length > 0 || logins.length > 0
     // Until the log has the logout, it may have a newer token. The known one doesn't wait for that.
-    const [areOver] = await Promise.all([isKnown && this.#try(logins), logout.committed()])
-    const newer = this.#endable().filter((one) => logins.every((old) => old.secret !== one.secret))
-    return newer.length === 0 ? areOver : this.#try(newer)
+    let [areOver] = await Promise.all([
+      isKnown && this.#try(logins, confirmation),
+      logout.committed(),
+    ])
+    const newer = (): readonly PendingRevocation[] =>
+      this.#endable().filter((one) => logins.every((old) => old.secret !== one.secret))
+    if (newer().length > 0 && confirmation.isExpired) confirmation = await views.confirm()
+    if (newer().length > 0) areOver = await this.#try(newer(), confirmation)
+    const isCurrent = confirmation.hasQuorum || !localLogout.isPending
+    return areOver && isCurrent && !this.#mayHaveMissedPair(endedEpoch)
+  }
+
+  /** A snapshot can replace a newer pair and its logout, so that this member never gets the pair. */
+  #mayHaveMissedPair(revokedEpoch: Epoch): boolean {
+    const last = this.#lastPair
+    if (last === null) return false
+    const { applied } = this.#options.views
+    return last.epoch > revokedEpoch || last.mayHaveSuccessor || hadNewerPair(applied, last)
+  }
+
+  #notePair(): void {
+    const { self, views } = this.#options
+    if (views.applied.pair === null) return
+    const { epoch, generation, lineage } = views.applied.pair
+    this.#lastPair = {
+      epoch,
+      generation,
+      lineage,
+      mayHaveSuccessor: mayHaveSuccessor(views.applied, self),
+    }
   }
 
   /**
@@ -248,8 +301,8 @@ export class PendingRevocations {
   stateChanged(): void {
     const { clock, localLogout, views } = this.#options
     const { epoch, pair } = views.applied
-    const isNew = pair !== null && pair.lineage !== this.#lineage
-    this.#lineage = pair?.lineage
+    const isNew = pair !== null && pair.lineage !== this.#lastPair?.lineage
+    this.#notePair()
     if (!isNew || localLogout.revokedEpoch !== epoch) return
     // There is a quorum again, so the peers are about to learn of the logout.
     const fields = { sinceMs: clock.wallMs(), epoch, isKnownToPeers: true }
@@ -307,14 +360,19 @@ export class PendingRevocations {
     return provider !== null && serverOfSettings(provider.settings)?.endsOneLogin === true
   }
 
-  #try(logins: readonly PendingRevocation[]): Promise<boolean> {
-    return (this.#attempt ??= this.#revoke(logins).finally(() => (this.#attempt = null)))
+  #try(logins: readonly PendingRevocation[], confirmation: Confirmation): Promise<boolean> {
+    return (this.#attempt ??= this.#revoke(logins, confirmation).finally(
+      () => (this.#attempt = null),
+    ))
   }
 
   /** @returns true if the server confirmed that all these logins are over. */
-  async #revoke(logins: readonly PendingRevocation[]): Promise<boolean> {
+  async #revoke(
+    logins: readonly PendingRevocation[],
+    confirmation: Confirmation,
+  ): Promise<boolean> {
     const answers = logins.map(async (login) => {
-      const isOver = await revoked(this.#options, login.secret)
+      const isOver = await revoked(this.#options, login.secret, confirmation)
       if (isOver !== false) this.#forget((one) => one.secret === login.secret)
       return isOver === true
     })

@@ -12,6 +12,7 @@ import { tryOrNull } from "../../core/base/errors.ts"
 import type { CauseCode, RefreshParameters } from "../../core/oauth/types.ts"
 import { allowsTakeover } from "../../core/oauth/policy.ts"
 import { auditRows } from "../../core/refresh/state/audit-log.ts"
+import { CONFIRM_OPTIONAL_MS } from "../../core/refresh/timings.ts"
 import {
   NO_LOCK,
   type AttemptKey,
@@ -26,11 +27,13 @@ import type { TokenEndpoint, SendExchange } from "../../core/ports/token-endpoin
 import { isOtherAccount, grantedAtMs, newestFirst, type ResultBuilder } from "./result.ts"
 import { sendRevocation } from "./send-revocation.ts"
 import { attemptKey } from "../../core/refresh/attempts.ts"
+import type { Confirmation } from "../raft/confirmation.ts"
 import type { RefreshSecret } from "../state/refresh-secret.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { CurrentEndpoint } from "../types.ts"
 
 export interface JournalCleanupOptions {
+  readonly confirm: (withinMs: number) => Promise<Confirmation>
   readonly send: SendExchange
   readonly worker: RefreshWorker
   readonly endpoint: CurrentEndpoint
@@ -118,7 +121,7 @@ export class JournalCleanup {
 async function revokeUnused(
   { key, exchange }: RecordedAnswer,
   revoked: RefreshSecret | null,
-  { worker, endpoint: current, send, stateMachine }: JournalCleanupOptions,
+  { confirm, worker, endpoint: current, send, stateMachine }: JournalCleanupOptions,
 ): Promise<boolean> {
   const endpoint = current()
   if (endpoint?.revoke === undefined) return false
@@ -130,8 +133,10 @@ async function revokeUnused(
     const refreshParameters = { parameters: [], ...revoked?.refreshParameters, ...server }
     if (isNew && server !== null) {
       const secret = { refreshToken: minted, refreshParameters }
-      const isOver = await sendRevocation(endpoint, secret, (request) =>
-        send(request, { claim: () => true, timeoutMs: REVOCATION_TIMEOUT_MS }),
+      const confirmation = await confirm(CONFIRM_OPTIONAL_MS)
+      if (stateMachine.state.pair !== null) return false
+      const isOver = await sendRevocation(endpoint, secret, confirmation, (request, claim) =>
+        send(request, { claim, timeoutMs: REVOCATION_TIMEOUT_MS }),
       )
       if (isOver === false) return false
     }

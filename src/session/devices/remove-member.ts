@@ -12,13 +12,15 @@ interface RemovalDependencies {
   readonly coordinator: Coordinator
   readonly provider: SessionProvider
   readonly closed: AbortSignal
+  /** See `SessionHandover.removeStolen`. */
+  readonly beforeRemoval?: (() => Promise<void>) | undefined
 }
 
 /** See `Session.removeMember`. */
 export async function removeMember(
   id: string,
   options: RemovalOptions,
-  { closed, coordinator, provider }: RemovalDependencies,
+  { beforeRemoval, closed, coordinator, provider }: RemovalDependencies,
 ): Promise<Removal> {
   const { compromised = false, holderIsGone = compromised } = options
   // A recovery gives each device a new ID, and another one when it comes back.
@@ -31,10 +33,17 @@ export async function removeMember(
   const settings = provider.hasMoved ? provider.settings() : coordinator.provider()
   const isPublic = settings === null || settings.clientAuthentication === "none"
   const knowsClientSecret = known?.capability === "full" && !isPublic
+  // No device knows another one's standby login, but one here suggests that the user makes them.
+  const { standby } = coordinator.status()
+  const mayHaveStandby =
+    known?.capability === "full" && (standby === "ready" || standby === "active")
   // Revoking comes first, because it needs no quorum and every minute counts.
-  const revoked =
-    compromised && known !== undefined ? await keepAliveDuring(coordinator.run("revoke", {})) : null
-  await keepAliveDuring(coordinator.run("remove", { member: known?.id ?? id, holderIsGone }))
+  const isRevoked =
+    compromised && known !== undefined && (await keepAliveDuring(coordinator.run("revoke", {})))
+  await beforeRemoval?.()
+  const isCovered = await keepAliveDuring(
+    coordinator.run("remove", { member: known?.id ?? id, holderIsGone }),
+  )
   const invited = await keepAliveDuring(
     removeInvited(coordinator, id, { ...options, holderIsGone }),
   )
@@ -43,7 +52,7 @@ export async function removeMember(
     await waitForFirstVotes(coordinator, closed).catch(() => {})
   const unclear = compromised ? membersWithUnknownInviter(coordinator.status(), options.keep) : []
   return {
-    revoked,
+    revoked: compromised ? isRevoked && isCovered === true && !mayHaveStandby : null,
     ...(knowsClientSecret ? { knowsClientSecret } : {}),
     ...(invited.length === 0 ? {} : { invited }),
     ...(unclear.length === 0 ? {} : { unclear: unclear.map(({ id, name }) => ({ id, name })) }),

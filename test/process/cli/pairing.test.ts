@@ -126,7 +126,7 @@ test(
     expect(joined.code).toBe(0)
     expect([used.code, codeOf(used.value)]).toEqual([6, "BAD_TICKET"])
     expect(removed.stdout).toMatch(
-      /^Removed "phone" .*\nThe server has revoked the login, so no copy/,
+      /^Removed "phone" .*\nThe server has revoked the login.\nThe thief may still .* at the provider/,
     )
     expect(removed.stdout).toMatch(
       /only the provider can revoke it sooner.\nThen log in again: quorate login/,

@@ -43,7 +43,7 @@ test(
     expect(declined).toMatchObject({ code: 6 })
     expect(declined.stderr).toMatch(/cannot be reached.*the thief can still use it/)
     expect(declined.stderr).toContain(
-      'the server has revoked the login, so the thief cannot use it. "laptop" is not removed yet: the cluster has no quorum',
+      'revoke the login in your account settings at the provider. "laptop" is not removed yet: the cluster has no quorum',
     )
     expect(declined.stderr).toContain("repeat: quorate remove --compromised laptop")
     expect(interrupted).toMatchObject({ code: 130 })

@@ -115,7 +115,8 @@ test(
     expect(await host.getToken()).toMatchObject({ accessToken })
     await expect.poll(() => readCachedToken(laptop.profile)).toMatchObject({ accessToken })
 
-    expect(await ipcClient.logout({ revoke: "own" })).toEqual({ revoked: true })
+    // The desk may have a newer token of the shared login.
+    expect(await ipcClient.logout({ revoke: "own" })).toEqual({ revoked: false })
 
     expect([await isAccepted(as, token), await readCachedToken(laptop.profile)]).toEqual([
       false,

@@ -224,7 +224,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   #commandsTable(endpoint: () => TokenEndpoint | null): ReturnType<typeof fleetCommands> {
     const { clock, send, server } = this.#options
     return fleetCommands({
-      catchUp: () => withTimeoutOrNull(clock, START_MS, this.#read()),
+      confirm: () => this.#confirm(START_MS),
       endpoint,
       isElsewhere: () => {
         const { lock } = this.#stateMachine.state

@@ -387,7 +387,7 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
   },
   renounce: { level: 0, argument: nothing, answer: null },
   leave: { level: 0, argument: nothing, answer: null },
-  remove: { level: 0, argument: shape({ member: text, holderIsGone: flag }), answer: null },
+  remove: { level: 0, argument: shape({ member: text, holderIsGone: flag }), answer: "revoked" },
   revoke: { level: 0, argument: shape({ standby: maybe(deletedLogin) }), answer: "revoked" },
 }
 const CALLS = Object.keys({ ...PLAIN_CALLS, ...COMMANDS }) as IpcCall["type"][]
@@ -429,8 +429,10 @@ export function fromCallResult<C extends CommandName>(
 ): CommandReturnValue<C> {
   const field = COMMANDS[command].answer
   const answer = field === null ? undefined : result[field]
-  // For a ticket, null is a valid answer: the IPC client must serve the ticket itself.
-  if (answer !== null || field === "ticket") return answer as CommandReturnValue<C>
+  // For a ticket, null is a valid answer: the IPC client must serve the ticket itself. Up to
+  // 0.10.0, a removal has no result.
+  if (answer !== null || field === "ticket" || command === "remove")
+    return answer as CommandReturnValue<C>
   throw new QuorateError(
     "INTERNAL",
     "internal",

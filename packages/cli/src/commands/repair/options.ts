@@ -126,6 +126,7 @@ const REMOVE_EXAMPLE = `
 The other devices rotate their keys and refresh, so that the removed device's copy of the login is useless. After a theft, use --compromised.
 It revokes the grant, removes the device even without a quorum, and then asks you to log in again. It also removes the devices that the
 stolen one invited, because one of them may be the thief's. This device and those named with --keep are not removed.
+A thief may keep access even so: also revoke the application in your account settings at the provider, before you log in.
 
 Example:
   quorate devices

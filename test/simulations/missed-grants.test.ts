@@ -1,0 +1,97 @@
+// `revoked` is false whenever a grant may have been missed. The server ignores replaced tokens.
+
+import { expect, test } from "vitest"
+
+import type { Device } from "../../cluster/simulate/availability/device.ts"
+import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { Apart } from "./storage-household.ts"
+
+async function paired(): Promise<Apart> {
+  const apart = await Apart.paired()
+  const { server } = apart.home.world
+  server.habits = { ...server.habits, revokesFamily: false }
+  return apart
+}
+
+async function removeStolen({ desk, home }: Apart, { member }: Device): Promise<boolean | null> {
+  const removal = desk.application.session.removeMember(member.id, { compromised: true })
+  return (await home.finish(removal)).revoked
+}
+
+test.each([true, false])("a logout from an old state, with the storage: %s", async (hasStorage) => {
+  const apart = await paired()
+  const { desk, home, laptop, storage } = apart
+  await apart.visits(desk)
+  storage.unreachableFrom.add(laptop.member)
+  await apart.open(laptop)
+  if (hasStorage) storage.unreachableFrom.clear()
+
+  expect(await apart.run(laptop, "revoke", {})).toBe(hasStorage)
+  expect(home.world.server.isRevoked(1)).toBe(hasStorage)
+})
+
+test("a logout after another device has refreshed and logged out without revoking", async () => {
+  const apart = await paired()
+  const { desk, home, laptop, storage } = apart
+  await apart.visits(desk, desk)
+  await apart.open(desk)
+  await apart.run(desk, "logout", {})
+  await home.runFor(60_000)
+  // This write replaces the newer pairs by a snapshot.
+  await apart.run(desk, "logout", {})
+  storage.unreachableFrom.add(laptop.member)
+  await apart.open(laptop)
+  storage.unreachableFrom.clear()
+
+  expect(await apart.run(laptop, "revoke", {})).toBe(false)
+  expect(home.world.server.isRevoked(1)).toBe(false)
+})
+
+test.each([
+  ["before", false],
+  ["after", true],
+])("the removal of a stolen device that joined %s the last login: %s", async (when, expected) => {
+  const apart = await paired()
+  const { desk, home, laptop } = apart
+  await apart.open(desk)
+  await home.logIn(desk)
+  const stolen = when === "before" ? laptop : await home.invite(desk, "full")
+
+  expect(await removeStolen(apart, stolen)).toBe(expected)
+})
+
+test("the removal of a device that was stolen during its refresh", async () => {
+  const apart = await paired()
+  const { desk, home, laptop } = apart
+  const { server } = home.world
+  await apart.open(laptop)
+  const { posts } = server.counts
+  laptop.application.session.getToken({ mode: "force" }).catch(() => {})
+  await home.runUntil(() => server.counts.posts > posts, home.nowMs + 60_000)
+  apart.off(laptop)
+  await apart.open(desk)
+
+  expect(await removeStolen(apart, laptop)).toBe(false)
+  expect(server.isRevoked(1)).toBe(false)
+})
+
+test.each([37_000, 74_000, 111_000])(
+  "a revocation that is retried after an outage of %i ms spares a newer login of the same grant",
+  async (outageMs) => {
+    const apart = await Apart.paired()
+    const { desk, home, laptop } = apart
+    const { server } = home.world
+    server.habits = { ...server.habits, hasOneGrant: true }
+    await apart.open(laptop)
+    laptop.member.offline = true
+    await apart.run(laptop, "revoke", {})
+    await apart.open(desk)
+    const family = await home.logIn(desk)
+    await home.runFor(outageMs)
+
+    laptop.member.offline = false
+    await home.runFor(HOUR_MS)
+
+    expect(server.isRevoked(family)).toBe(false)
+  },
+)
