@@ -12,7 +12,13 @@ import { openSession } from "../process/open-profile.ts"
 import { isInClusterOf } from "../profile/inspect.ts"
 import { hasLeft, wasUsed } from "../profile/joinable.ts"
 import type { ClusterStatus, JoinClusterOptions, Session, SessionOptions } from "../types.ts"
-import { CATCHING_UP_MS, isReady, waitUntil } from "../status/wait-for-status.ts"
+import {
+  CATCHING_UP_MS,
+  isAnotherConnected,
+  isReady,
+  STORAGE_COMMITS_MS,
+  waitUntil,
+} from "../status/wait-for-status.ts"
 import { waitForFirstVotes } from "../devices/witness-setup.ts"
 import { hasJoinedWith, joinCluster } from "./join.ts"
 
@@ -34,6 +40,12 @@ export async function openWithTicket(options: SessionOptions, ticket: string): P
   try {
     // The application may exit soon, and the inviter may not be there the next time.
     await waitUntil(session, signal, CATCHING_UP_MS, hasOwnAdmission)
+    await waitUntil(
+      session,
+      signal,
+      STORAGE_COMMITS_MS,
+      (status) => hasOwnAdmission(status) || !isAnotherConnected(status),
+    )
     await waitForFirstVotes(session, signal)
     return session
   } catch (error) {

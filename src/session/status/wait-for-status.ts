@@ -13,6 +13,8 @@ import type { ClusterStatus, Joiner, Session } from "../types.ts"
 const LOOK_MS = 20
 /** How long the new device may take to get the whole log. This process may be its only source. */
 export const CATCHING_UP_MS = 10_000
+/** How much longer it may take while it is connected, if each commit needs the storage witness. */
+export const STORAGE_COMMITS_MS = 30_000
 /**
  * How long to keep running after the new device has connected, in ms. The device still needs the
  * key to the login, which follows the log within milliseconds.
@@ -73,7 +75,8 @@ export async function waitUntilCaughtUp(
   const key = did.slice("did:key:".length)
   const beganMs = performance.now()
   let cameMs: number | null = null
-  while (performance.now() - beganMs < CATCHING_UP_MS) {
+  const extraMs = session.status().storageWitness === undefined ? 0 : STORAGE_COMMITS_MS
+  while (performance.now() - beganMs < CATCHING_UP_MS + (cameMs === null ? 0 : extraMs)) {
     const { generation, members } = session.status()
     const newcomer = members.find(({ id }) => id.startsWith(`${key}.`))
     const has = (newcomer?.generation ?? 0) >= generation
