@@ -23,8 +23,8 @@ export type StorageProblem =
   | "outdated"
   | "device_behind"
 
-/** Why a storage that works may cost the login. */
-export type StorageWarning = "local_path" | "synced_folder"
+/** Why a storage that works needs attention. */
+export type StorageWarning = "local_path" | "other_url" | "synced_folder"
 
 export type StorageTexts = Readonly<
   Record<StorageProblem, readonly [cause: string, fix: string]> & {
@@ -150,6 +150,10 @@ const WARNINGS: Readonly<Record<StorageWarning, readonly [cause: string, fix: st
   local_path: [
     "the storage witness is a path, which is safe only if all devices reach the same files, as on a network drive",
     "never copy or synchronize that folder: a late copy can cost the login",
+  ],
+  other_url: [
+    "the application names a new URL that doesn't lead to the storage witness, so this device keeps the saved one",
+    "to move the witness, connect the devices, remove the member `storage`, and set it up at the new URL",
   ],
   synced_folder: [
     "the storage witness is in a synchronized folder, and a late copy can cost the login",

@@ -4,6 +4,7 @@
 
 import { randomBytes } from "node:crypto"
 
+import { equalBytes } from "../../core/base/bytes.ts"
 import { StorageError, type WitnessStorage } from "../../core/ports/witness-storage.ts"
 
 /**
@@ -21,6 +22,19 @@ export async function verifyCompareAndSwap(probe: WitnessStorage): Promise<void>
   expect((await write(stale)) === null, "it accepted a write with an old revision")
   expect((await write(null)) === null, "it created an object that already existed")
   expect((await probe.read())?.revision === current, "it didn't return the last write")
+}
+
+/**
+ * True if a fresh write to `probe` appears in `other`.
+ *
+ * @throws StorageError `no_swap`, or whatever the storages throw.
+ */
+export async function isSameObject(probe: WitnessStorage, other: WitnessStorage): Promise<boolean> {
+  const bytes = randomBytes(32)
+  if ((await probe.swap((await probe.read())?.revision ?? null, bytes)) === null)
+    throw new StorageError("no_swap", "it rejected a write with the current revision")
+  const found = await other.read()
+  return found !== null && equalBytes(found.bytes, bytes)
 }
 
 /**

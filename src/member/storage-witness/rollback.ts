@@ -15,13 +15,18 @@ export function rollbackProblem(
   seen: WriteCounts | null,
   self: MemberId,
 ): StorageProblem | null {
-  if (seen !== null && incarnationOf(found.witness) < incarnationOf(seen.witness))
-    return "rolled_back"
+  if (seen !== null && !includesWrites(found, seen)) return "rolled_back"
   const known = seen?.witness === found.witness ? seen.writes : []
-  if (known.some(({ by, count }) => countOf(found.writes, by) < count)) return "rolled_back"
   // A device that doesn't know the outcome of a write reads before it writes again. So it can be
   // one write behind, but not two.
   return countOf(found.writes, self) > countOf(known, self) + 1 ? "device_behind" : null
+}
+
+/** True if `found` has every write of `earlier`, or belongs to a later witness. */
+export function includesWrites(found: WriteCounts, earlier: WriteCounts): boolean {
+  if (found.witness !== earlier.witness)
+    return incarnationOf(found.witness) >= incarnationOf(earlier.witness)
+  return earlier.writes.every(({ by, count }) => countOf(found.writes, by) >= count)
 }
 
 /**

@@ -6,15 +6,13 @@
 import { isDeepStrictEqual } from "node:util"
 
 import { usageError } from "../../core/base/errors.ts"
-import type { WitnessStorage } from "../../core/ports/witness-storage.ts"
-import { verifyCompareAndSwap } from "../../io/witness-storage/check-swap.ts"
 
 /** The end of the last check of each object. */
 const lastChecks = new Map<string, Promise<unknown>>()
 
 /** @param place identifies the storage and the probe in it. */
-export function checkAlone(place: string, probe: WitnessStorage): Promise<void> {
-  const check = (lastChecks.get(place) ?? Promise.resolve()).then(() => verifyCompareAndSwap(probe))
+export function checkAlone<T>(place: string, run: () => Promise<T>): Promise<T> {
+  const check = (lastChecks.get(place) ?? Promise.resolve()).then(run)
   const ended = check.catch(() => {})
   lastChecks.set(place, ended)
   void ended.then(() => lastChecks.get(place) === ended && lastChecks.delete(place))

@@ -14,7 +14,7 @@ import {
   type StorageWarning,
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
-import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
+import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { describeStorageProblem } from "../../core/status/storage-texts.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "../../io/wire/options/witness-url.ts"
 import {
@@ -22,15 +22,23 @@ import {
   isBucket,
   withEnvironment,
 } from "../../io/witness-storage/bucket-environment.ts"
-import { verifyWritable } from "../../io/witness-storage/check-swap.ts"
+import {
+  isSameObject,
+  verifyCompareAndSwap,
+  verifyWritable,
+} from "../../io/witness-storage/check-swap.ts"
 import { gitStorage } from "../../io/witness-storage/git.ts"
 import { pathWarning, throwIfSynced } from "../../io/witness-storage/local-path.ts"
 import { withRateLimitRetries } from "../../io/witness-storage/rate-limit.ts"
 import { s3Storage } from "../../io/witness-storage/s3.ts"
 import type { Member } from "../../member/member.ts"
 import { WitnessRunnerView } from "../../member/storage-witness/device-view.ts"
+import { maySwitch, SavedStorage, type UrlChange } from "../../member/storage-witness/new-url.ts"
 import { writeNote } from "../../member/storage-witness/note.ts"
-import { withStorageWitness } from "../../member/storage-witness/storage-witness.ts"
+import {
+  type DeviceStorage,
+  withStorageWitness,
+} from "../../member/storage-witness/storage-witness.ts"
 import type { MemberOptions } from "../../member/types.ts"
 import { checkAlone, runLatestSetup } from "./storage-checks.ts"
 
@@ -39,6 +47,13 @@ type Device = Pick<MemberOptions, "crypto" | "founders" | "self" | "storage">
 interface SavedKeys {
   readonly url: string
   readonly keys?: BucketKeys | undefined
+}
+
+interface Objects {
+  readonly object: WitnessStorage
+  readonly probe: WitnessStorage
+  readonly checkProbe: () => Promise<void>
+  readonly isSameAs: (other: Objects) => Promise<boolean>
 }
 
 const URL_BLOB = "witness-url"
@@ -65,24 +80,41 @@ export function useWitnessStorage<T extends MemberOptions>(
   const closing = new AbortController()
   const keys = givenKeys === undefined ? knownKeys(url, options, atRest) : () => [givenKeys]
   let hasNewKeys = isBucket(url) && !areKeysSaved({ url, keys: givenKeys }, options, atRest)
-  const { object, checkProbe } = objectsAt(url, keys, options, closing.signal)
+  const next = objectsAt(url, keys, options, closing.signal)
   let isChecked = url === saved
   let warning: StorageWarning | undefined
-  if (!isChecked) writeNote(options.storage, { isNewUrl: true, mayAdd: true })
-  const storage: WitnessStorage = {
-    ...object,
+  let previous: SavedStorage | null = null
+  if (!isChecked) writeNote(options.storage, { mayAdd: true })
+  const check = async (): Promise<void> => {
+    throwIfSynced(url)
+    await next.checkProbe()
+  }
+  const storage: DeviceStorage = {
     get warning() {
-      return warning
+      return previous?.isKept === true ? "other_url" : warning
     },
+    attach(device) {
+      if (saved === null || isChecked) return
+      const old = objectsAt(
+        saved,
+        knownKeys(saved, options, atRest, givenKeys),
+        options,
+        closing.signal,
+      )
+      previous = new SavedStorage(device, urlChange(old, next), check)
+    },
+    swap: (from, bytes) => (previous ?? next.object).swap(from, bytes),
     // Every write follows a read, so the storage is never used before it has passed the check.
     async read() {
       if (!isChecked) {
-        throwIfSynced(url)
-        await checkProbe()
+        if (previous === null) await check()
+        else if (await previous.mustStay()) return previous.read()
+        writeNote(options.storage, { isNewUrl: true })
         saveUrl(url, options, atRest)
         isChecked = true
+        previous = null
       }
-      const found = await object.read()
+      const found = await next.object.read()
       if (hasNewKeys) saveKeys({ url, keys: givenKeys }, options, atRest)
       hasNewKeys = false
       // Not earlier, because a network drive that doesn't respond would block this process.
@@ -120,15 +152,27 @@ async function setUp(
   const device = new WitnessRunnerView(member)
   device.throwUnlessReady()
   if (vote) device.throwUnlessMayVote()
-  const isNewUrl = url !== savedUrl(context, atRest)
+  const saved = savedUrl(context, atRest)
+  const isNewUrl = url !== saved
+  // A witness that was just removed loses its votes at the saved URL.
+  const hasRemovedVoter = (): boolean =>
+    device.witness === null && device.raft.config.voters.some(isStorageWitness)
+  const { proposals } = member.replicatedLog.parts
+  if (isNewUrl) await proposals.until(() => !hasRemovedVoter(), CALL_MS).catch(() => {})
   const check = async (candidates: () => readonly BucketKeys[]): Promise<void> => {
     const closing = new AbortController()
     const ended = AbortSignal.any([closing.signal, replaced])
-    const { object, checkProbe } = objectsAt(url, candidates, context, ended)
+    const next = objectsAt(url, candidates, context, ended)
+    const { object, checkProbe } = next
+    const isRightStorage = async (): Promise<boolean> => {
+      if (saved === null) return !device.hasVotingWitness || (await object.read()) !== null
+      const old = objectsAt(saved, knownKeys(saved, context, atRest, keys), context, ended)
+      return maySwitch(device, urlChange(old, next), true)
+    }
     try {
       if (isNewUrl) throwIfSynced(url)
       await checkProbe()
-      if (isNewUrl && device.hasVotingWitness && (await object.read()) === null) throw elsewhere()
+      if (isNewUrl && !(await isRightStorage())) throw elsewhere()
       // Only the leader writes, so a follower would notice only when it is alone.
       const { role, storageWitness } = member.status()
       if (!isNewUrl && role === "follower" && storageWitness === "ok") await verifyWritable(object)
@@ -176,7 +220,7 @@ function objectsAt(
   keys: () => readonly BucketKeys[],
   { crypto, founders: { clusterId }, self }: Device,
   closing: AbortSignal,
-): { readonly object: WitnessStorage; readonly checkProbe: () => Promise<void> } {
+): Objects {
   const nameOf = (what: string): string =>
     Buffer.from(crypto.digest(`storage witness ${what}`), "base64url").toString("hex")
   const deadline = (): AbortSignal => {
@@ -191,22 +235,36 @@ function objectsAt(
         : gitStorage(url, name, deadline, { closing }),
       closing,
     )
-  const probe = `check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`
+  const name = `check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`
+  const probe = open(name)
   return {
     object: open(nameOf(clusterId)),
-    checkProbe: () => checkAlone(`${url} ${probe}`, open(probe)),
+    probe,
+    checkProbe: () => checkAlone(`${url} ${name}`, () => verifyCompareAndSwap(probe)),
+    isSameAs: (other) => checkAlone(`${url} ${name}`, () => isSameObject(probe, other.probe)),
   }
+}
+
+function urlChange(saved: Objects, next: Objects): UrlChange {
+  return { saved: saved.object, next: next.object, areSame: () => next.isSameAs(saved) }
 }
 
 /**
  * The saved keys come first, because those in the environment are often for another account. They
  * count only for the URL that they were saved with, which 0.7.0 changes without them.
+ *
+ * @param given the keys for a new URL, which may have replaced the saved ones at this URL too.
  */
-function knownKeys(url: string, device: Device, atRest: AtRestCipher): () => readonly BucketKeys[] {
+function knownKeys(
+  url: string,
+  device: Device,
+  atRest: AtRestCipher,
+  given?: BucketKeys,
+): () => readonly BucketKeys[] {
   const own = savedKeys(url, device, atRest)
   return () => {
-    const other = environmentKeys()
-    return [own ?? null, isDeepStrictEqual(other, own) ? null : other].filter((one) => one !== null)
+    const others = [environmentKeys(), given].filter((one) => !isDeepStrictEqual(one, own))
+    return [own, ...others].filter((one) => one != null)
   }
 }
 
@@ -241,7 +299,7 @@ function saveUrl(url: string, { storage }: Device, atRest: AtRestCipher): void {
 function elsewhere(): QuorateError {
   const message = "this login already has a storage witness, but not at this URL"
   return new QuorateError("ALREADY_INITIALIZED", "usage", message, {
-    hint: "use the same URL as on the other device, or remove the member `storage` first",
+    hint: "use the same URL as on the other device, and never a copy. To move the witness, connect the devices and remove the member `storage` first",
     problem: "storage_elsewhere",
   })
 }
