@@ -6,6 +6,7 @@ import {
 } from "../core/refresh/planner/refresh-policy.ts"
 import { refreshesWithoutQuorum } from "../core/status/fail-fast.ts"
 import { keepAliveDuring } from "./keep-alive.ts"
+import { effectiveReplayPolicy } from "./login/replay-policy.ts"
 import { ClusterSession, type SessionDependencies } from "./session.ts"
 import { StandbySwitch } from "./standby/coordinator.ts"
 import type { StandbyOptions } from "./standby/login.ts"
@@ -31,7 +32,7 @@ export async function assembleSession({ options, ...parts }: DeviceParts): Promi
   const isEnabled = policy.fallback !== "never"
   const fallback = new StandbySwitch({ ...parts, ...policy, store, isEnabled })
   const canRefresh = (): boolean =>
-    refreshesWithoutQuorum(policy.fallback, parts.shared.provider()?.replayPolicy)
+    refreshesWithoutQuorum(policy.fallback, effectiveReplayPolicy(parts.shared, parts.applications))
   try {
     await keepAliveDuring(fallback.start())
     const own = { coordinator: fallback.coordinator, fallback, refreshesWithoutQuorum: canRefresh }

@@ -53,6 +53,7 @@ import {
   readRecord,
 } from "../profile/settings.ts"
 import { assertKnownClient } from "../profile/known-client.ts"
+import { effectiveReplayPolicy } from "../login/replay-policy.ts"
 import { assembleSession, type StandbyStoreFactory } from "../assemble.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../devices/device-types.ts"
@@ -184,9 +185,10 @@ export async function openAsCommitter(
   key: AtRestCipher,
   committer: CommitterRole,
 ): Promise<CommitterMember> {
+  const directory = openProfileDirectory(profile)
   const election = newElection({
     committer,
-    directory: openProfileDirectory(profile),
+    directory,
     options: { profile, cluster },
     keyOf: () => Promise.resolve(key),
     isShortLived: false,
@@ -197,6 +199,11 @@ export async function openAsCommitter(
   await election.take()
   return {
     coordinator: election.coordinator,
+    replayPolicy: () =>
+      effectiveReplayPolicy(
+        election.coordinator,
+        () => recordOf(directory, key).applications ?? [],
+      ),
     clients: () => election.ipc?.clients ?? 0,
     isAnswering: () => election.ipc?.isAnswering === true,
     isIpcClient: () => election.role === "ipc-client",

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import type { ProviderSettings, ReplayPolicy } from "../../../src/core/oauth/types.ts"
+import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import type { Clock } from "../../../src/core/ports/clock.ts"
 import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
 import {
@@ -28,7 +28,6 @@ async function committer(policy: RefreshPolicy | null = DEFAULT_REFRESH_POLICY) 
   const held = { holder: "a", inDoubtSince: 0, members: [{ id: "a", self: true }] }
   const coordinator = {
     status: () => ({ ...facts, ...held }) as unknown as ClusterStatus,
-    provider: () => ({ replayPolicy: facts.replayPolicy }) as ProviderSettings,
     used: () => void (seen.isUsed = true),
     close: async () => void (seen.isOpen = false),
   }
@@ -43,6 +42,7 @@ async function committer(policy: RefreshPolicy | null = DEFAULT_REFRESH_POLICY) 
       seen.isOpen = true
       return {
         coordinator,
+        replayPolicy: () => facts.replayPolicy,
         clients: () => facts.clients,
         isAnswering: () => facts.isAnswering,
         isIpcClient: () => facts.isIpcClient,
