@@ -14,7 +14,7 @@ import type { RefreshWorker, Journal } from "../../../src/core/ports/refresh-wor
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
 import type { MachineLock } from "../../../src/core/ports/machine-lock.ts"
 import type { SendExchange } from "../../../src/core/ports/token-endpoint.ts"
-import { type RequestWorld, SimulatedRequest } from "./request.ts"
+import { type RequestWorld, SimulatedRequest, WORLD_EPOCH_MS } from "./request.ts"
 import { SimulatedCrash } from "./storage.ts"
 import type { Sending, SimulatedMember } from "./watch.ts"
 
@@ -104,6 +104,17 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       }),
     )
     return this.#world.random() < this.#world.route().refused ? "ECONNREFUSED" : null
+  }
+
+  /** A request of the application for the server's time. Null if it can't connect. */
+  async requestTime(clock: Clock): Promise<Exchange | null> {
+    const startedAtMs = clock.wallMs()
+    if ((await this.tryConnection(clock)) !== null) return null
+    const date = new Date(WORLD_EPOCH_MS + this.#world.scheduler.nowMs).toUTCString()
+    const headers = [["date", date]] as const
+    const response = { status: 200, headers, body: new Uint8Array(), complete: true }
+    const times = { startedAtMs, finishedAtMs: clock.wallMs() }
+    return { ...times, connected: true, bodySent: true, response, failure: null }
   }
 
   /** Returns the refresh worker for the application that `life` stands for. */

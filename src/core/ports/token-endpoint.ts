@@ -97,6 +97,12 @@ export interface TokenEndpoint {
    */
   tryConnection?(signal: AbortSignal, format?: RequestFormat): Promise<CauseCode | null>
   /**
+   * Asks for the server's time, with requests that change nothing. Never rejects.
+   *
+   * @returns an exchange that tells the time, or null.
+   */
+  requestTime?(timeoutMs: number, format?: RequestFormat): Promise<Exchange | null>
+  /**
    * Judges a recorded exchange. The result depends only on the record. Never rejects.
    *
    * @param format as for `tryConnection`.

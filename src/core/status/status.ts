@@ -416,6 +416,8 @@ function stageInDoubt(view: StageView, doubt: InDoubtRefresh, endsMs: number): D
   const fromMs = view.quorum && view.caughtUp ? takeoverAdvisedFromMs(view, doubt, derived) : null
   if (fromMs === null) return derived
   if (view.wallMs >= fromMs) return { ...derived, takeoverAdvised: true }
+  // An application would open the login page, although the takeover is about to save the login.
+  if (derived.stage === "relogin") return stageNow("connecting", doubtCause(view, doubt), fromMs)
   return { ...derived, untilMs: Math.min(derived.untilMs ?? Infinity, fromMs) }
 }
 

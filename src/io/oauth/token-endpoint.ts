@@ -45,6 +45,7 @@ import type {
 import { formAsJson, formatHeaders, formatsFor } from "../../core/oauth/request-format.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { MetadataCache } from "./metadata-cache.ts"
+import { requestServerTime } from "./probe.ts"
 import { tryConnection } from "./try-connection.ts"
 import { basicAuthorization } from "../http/headers.ts"
 import { decompressBody } from "../http/unpack.ts"
@@ -102,6 +103,7 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
       const url = settings.tokenEndpoint ?? (await metadata.get(address, format)).tokenEndpoint
       return tryConnection(url, signal)
     },
+    requestTime: (timeoutMs, format) => requestServerTime(settings, timeoutMs, format),
     async interpret(exchange, format) {
       const plain = decompressed(exchange)
       const judged = context.bound.judge(

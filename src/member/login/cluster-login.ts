@@ -18,6 +18,7 @@ import { isPairFromRemovedMember, type PostRemovalResults } from "../refresh/fin
 import type { PeerCheck } from "../refresh/peer-check.ts"
 import type { PendingRevocations } from "./revocation.ts"
 import type { AppliedEntry } from "../state/state-machine.ts"
+import type { TimeRequest } from "../time/time-request.ts"
 
 export interface ClusterLoginOptions {
   /** Plans and performs the refreshes, and serves the callers. */
@@ -32,6 +33,8 @@ export interface ClusterLoginOptions {
   readonly pendingRevocations: PendingRevocations
   /** After this member's removal, hands in the pairs that the others lack. */
   readonly finalResults: PostRemovalResults
+  /** After a boot, finds out how much of a wait has passed. */
+  readonly timeRequest: TimeRequest
   readonly replicatedLog: ReplicatedLog
   /** True if the process exits when its command has finished. */
   readonly isShortLived: boolean | undefined
@@ -64,6 +67,7 @@ export class ClusterLogin {
   decided(): void {
     const { effectRunner, lockWatch, planner, sender } = this.loginRunner
     lockWatch.update(this.#options.replicatedLog.isCaughtUp)
+    this.#options.timeRequest.update()
     const wasUsing = this.#usesUncommittedPair
     this.#usesUncommittedPair = planner.uncommittedPair !== null
     // If the log has another pair instead, this member's may have replaced that one at the server.
@@ -160,6 +164,7 @@ export class ClusterLogin {
     // The backlog may have ended with an entry that has no effect on the login.
     this.loginRunner.tokenChanged()
     this.peerCheck.pairChanged()
+    this.#options.timeRequest.update()
     this.loginRunner.lockWatch.update(this.#options.replicatedLog.isCaughtUp)
     this.loginRunner.updateStage()
   }

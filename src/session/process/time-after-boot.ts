@@ -2,7 +2,7 @@
  * Asks for the server's time once after each start of the machine, before a stored token is given
  * out. A board without a battery-backed clock starts with the time at which it was shut down, so a
  * token that expired hours ago would seem to be valid. Without a network the token is given out all
- * the same.
+ * the same. For a pending wait, the member asks itself (`member/time/time-request.ts`).
  */
 
 import { systemClock } from "../../io/machine/clock.ts"

@@ -1,0 +1,74 @@
+/**
+ * Asks the server for its time if a wait from the log is pending after a boot. A member that only
+ * guesses the time can't tell how much of such a wait has passed, and would serve all of it again
+ * (`core/refresh/planner/retry-times.ts`). It still does if the server doesn't respond, or corrects
+ * the guess.
+ *
+ * The wait may first arrive from a storage witness, so `session/process/time-after-boot.ts`, which
+ * runs before the member, can't know of it.
+ */
+
+import type { Clock } from "../../core/ports/clock.ts"
+import type { Log } from "../../core/ports/log.ts"
+import type { LoginOwner, LoginRunner } from "../login/login-runner.ts"
+import type { StateMachine } from "../state/state-machine.ts"
+import type { CurrentEndpoint } from "../types.ts"
+import type { ServerClock } from "./server-clock.ts"
+
+const TIMEOUT_MS = 5_000
+/** The network may come up after the application. But a server may also never tell its time. */
+const REQUESTS_MAX = 5
+
+export interface TimeRequestOptions {
+  readonly clock: Clock
+  readonly endpoint: CurrentEndpoint
+  readonly log: Log | null | undefined
+  readonly loginRunner: LoginRunner
+  readonly owner: Pick<LoginOwner, "isCatchingUp" | "isOver" | "stop">
+  readonly server: ServerClock
+  readonly stateMachine: StateMachine
+}
+
+export class TimeRequest {
+  readonly #options: TimeRequestOptions
+  #requests = 0
+  #nextMs = -Infinity
+
+  constructor(options: TimeRequestOptions) {
+    this.#options = options
+  }
+
+  /** Called when the log or the planner may have changed. Sets no timer. */
+  update(): void {
+    const { clock, owner, server } = this.#options
+    if (server.sure || owner.isOver || owner.isCatchingUp) return
+    if (this.#requests >= REQUESTS_MAX || clock.nowMs() < this.#nextMs || !this.#isWaiting()) return
+    this.#requests += 1
+    this.#nextMs = clock.nowMs() + TIMEOUT_MS
+    this.#ask().catch((error: unknown) => owner.stop(error))
+  }
+
+  #isWaiting(): boolean {
+    const { loginRunner, stateMachine } = this.#options
+    const { planner } = loginRunner
+    const { lock, resentAtMs, retry } = stateMachine.state
+    if (lock?.doubt != null) return true
+    const isDated = resentAtMs !== null || retry !== null
+    return isDated && planner.needsRefresh && planner.heldUntil(loginRunner.now()) !== null
+  }
+
+  /** @throws QuorateError kind `store`. */
+  async #ask(): Promise<void> {
+    const { endpoint, log, loginRunner, owner, server, stateMachine } = this.#options
+    const startedAt = server.read()
+    const exchange = await endpoint()?.requestTime?.(TIMEOUT_MS)
+    if (owner.isOver || server.sure) return
+    if (exchange != null) server.learn(exchange, startedAt)
+    log?.info("asked for the server's time after the machine's start", { known: server.sure })
+    if (!server.sure) return
+    stateMachine.tokens.timeChanged()
+    loginRunner.timeChanged()
+    loginRunner.decide({ type: "wake" })
+    loginRunner.updateStage()
+  }
+}
