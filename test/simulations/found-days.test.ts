@@ -199,6 +199,10 @@ const DAYS: Readonly<Record<string, string>> = {
     "the storage fails, m1 loses power, m0 meets a 429, m1 waits through 40 s without the storage",
   "a hanging request of the previous login doesn't delay the new one":
     "m1 logs in after a denial by the storage, m1 meets a lost response, m1 logs in, m1 asks before and after a sleep",
+  "a single 502 costs seconds, and so does an outage of 10 s":
+    "undeclared policy, m0 meets a single 502, half an hour passes, m1 meets 10 s of 502",
+  "a boot doesn't restart the wait that follows a resend":
+    "m1 logs in, m0 meets a 502, m1 wakes after two hours, m0 meets a 407, two months pass",
   "the aborted request fails no call of the new login":
     "m1 logs in after a denial by the storage, m1 meets a lost response, m1 logs in, m1 needs a token at once",
 }

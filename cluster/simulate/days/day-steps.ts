@@ -3,6 +3,7 @@
 import type { Device } from "../availability/device.ts"
 import { HOUR_MS } from "../availability/household.ts"
 import { leaveAsleep, leaveRunning } from "./absences.ts"
+import { meetBlip } from "./blips.ts"
 import {
   askAroundSleep,
   changeNetwork,
@@ -125,12 +126,17 @@ const EPISODES: DeviceActs = {
   "invites and removes a read-only device": hostGuest,
 }
 
-const FAILED_REFRESHES: DeviceActs = Object.fromEntries(
-  SERVER_FAILURES.map((failure): [string, DeviceAct] => [
-    `meets ${failure.name}`,
-    (day, device) => meetFailure(day, device, failure),
-  ]),
-)
+const FAILED_REFRESHES: DeviceActs = {
+  ...Object.fromEntries(
+    SERVER_FAILURES.map((failure): [string, DeviceAct] => [
+      `meets ${failure.name}`,
+      (day, device) => meetFailure(day, device, failure),
+    ]),
+  ),
+  "meets a single 502": (day, device) => meetBlip(day, device, 500, 2_000),
+  "meets 10 s of 502": (day, device) => meetBlip(day, device, 10_000, 20_000),
+  "meets a minute of 502": (day, device) => meetBlip(day, device, 60_000, 150_000),
+}
 
 const FAILED_REVOCATIONS: DeviceActs = Object.fromEntries(
   REVOCATION_FAILURES.map((failure): [string, DeviceAct] => [

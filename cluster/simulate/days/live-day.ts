@@ -1,6 +1,7 @@
 /**
  * Runs a day from its description: the settings that differ from the default, and then the steps.
- * By default, two computers share a storage witness and never meet.
+ * By default, two computers share a storage witness and never meet, and the application declares
+ * the policy `strict`.
  */
 
 import type { Counts } from "../story/tally.ts"
@@ -11,7 +12,7 @@ export type Day = readonly string[]
 
 /** The last three are habits of the server. */
 const SETTING =
-  /^(seed \d+|three computers|no storage|fast storage|one grant|revokes previous|revokes families)$/
+  /^(seed \d+|three computers|no storage|fast storage|undeclared policy|one grant|revokes previous|revokes families)$/
 
 export interface Verdict {
   /** The worst finding (`grades.ts`), with the command that repeats it. Null if there is none. */
@@ -29,6 +30,7 @@ function optionsOf(day: Day): DayOptions {
       revokesPrevious: day.includes("revokes previous"),
       revokesFamily: day.includes("revokes families"),
     },
+    declaresStrict: !day.includes("undeclared policy"),
     seed: Number(day.find((word) => word.startsWith("seed "))?.slice("seed ".length) ?? 1),
   }
 }

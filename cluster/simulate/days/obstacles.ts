@@ -71,6 +71,8 @@ export class Obstacles {
   readonly #running = new Map<string, number>()
   /** The devices that have had no response from the server since their machine has booted. */
   readonly #withoutTime = new Set<string>()
+  /** Those of them that may have asked the server for its time in vain. */
+  readonly #refusedTime = new Set<string>()
   /** The devices on which no caller has used the login since their application's last exit. */
   readonly #withoutCaller = new Set<string>()
   /** When each device had its first caller since the last request. An idle one reads nothing. */
@@ -112,6 +114,8 @@ export class Obstacles {
         this.#firstQuorumAtMs.set(device, nowMs)
       if (facts.isRunning(device)) this.#running.set(device, this.#running.get(device) ?? nowMs)
       else this.#running.delete(device)
+      if (!this.#withoutTime.has(device)) this.#refusedTime.delete(device)
+      else if (failure?.route?.refused !== undefined) this.#refusedTime.add(device)
       if (facts.hasQuorum(device)) this.#lastSeenInDoubt.delete(device)
       else if (!this.#lastSeenInDoubt.has(device))
         this.#lastSeenInDoubt.set(device, request && this.#isInDoubt(request) ? request : null)
@@ -359,7 +363,7 @@ export class Obstacles {
 
   /** A device that only guesses the server's time can't tell how much of a wait has passed. */
   #waitsRestartAtMs(device: string): number {
-    if (!this.#withoutTime.has(device)) return -Infinity
+    if (!this.#refusedTime.has(device)) return -Infinity
     return Math.max(
       this.#running.get(device) ?? -Infinity,
       this.#firstQuorumAtMs.get(device) ?? -Infinity,

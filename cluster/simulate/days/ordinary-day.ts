@@ -35,6 +35,8 @@ export interface DayOptions {
   readonly hasStorage: boolean
   readonly storageSpeed: StorageSpeed
   readonly habits: ServerHabits
+  /** True if the application names the replay policy. */
+  readonly declaresStrict: boolean
   readonly seed: number
 }
 
@@ -97,7 +99,11 @@ export class OrdinaryDay {
     let world: Household["world"]
     const hearing = new Hearing(() => world)
     const provider = new Provider(() => world, hearing.judge)
-    const versions = new Versions(hearing.judge, (wrong) => hearing.report(wrong))
+    const versions = new Versions(
+      hearing.judge,
+      (wrong) => hearing.report(wrong),
+      options.declaresStrict,
+    )
     const traffic: WorldWatch = {
       ...IGNORE_ALL,
       message: () => day?.around.noteTraffic(),

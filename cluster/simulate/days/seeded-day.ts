@@ -24,7 +24,8 @@ export function seededDay(seed: number): Day {
     if (steps.length >= STEPS - FINAL.last || !FINAL.steps.test(step)) steps.push(step)
   }
   const speed = random() < 0.5 ? ["fast storage"] : []
-  return [`seed ${seed}`, ...household, ...speed, ...habits, ...steps]
+  const policy = random() < 0.7 ? ["undeclared policy"] : []
+  return [`seed ${seed}`, ...household, ...speed, ...policy, ...habits, ...steps]
 }
 
 function drawStep(random: Random, names: readonly string[]): string {

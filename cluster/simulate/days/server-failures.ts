@@ -85,6 +85,15 @@ export const SERVER_FAILURES: readonly ServerFailure[] = [
   { ...refusal("a 403", { status: 403 }, /^refused_place_/, MINUTE_MS), resendCause: "http_403" },
   {
     ...refusal(
+      "a 403 page",
+      { status: 403, headers: HTML, body: "<html></html>" },
+      /^refused_place_/,
+      MINUTE_MS,
+    ),
+    resendCause: "http_403",
+  },
+  {
+    ...refusal(
       "a CDN's challenge",
       { status: 403, headers: [...HTML, ["cf-mitigated", "challenge"]], body: "<html></html>" },
       /^refused_place_/,

@@ -73,7 +73,7 @@ export function searchesOf(depth: number): readonly Search[] {
       return search(`${start}, ${SLOWER}`, steps)
     }),
     search(
-      `${SEVERAL_GRANTS}, ${SLOWER}`,
+      `undeclared policy, ${SEVERAL_GRANTS}, ${SLOWER}`,
       failing(ACTS.refreshes, "m0 follows the advice, m0 waits for the recovery"),
     ),
     search(

@@ -24,6 +24,8 @@ const PROVIDERS: Readonly<Record<Version, KnownProvider>> = {
 }
 
 export class Versions {
+  /** False if no version names a replay policy. */
+  readonly declareStrict: boolean
   readonly #judge: Judge
   readonly #report: (wrong: string) => void
   readonly #installed = new Map<string, Version>()
@@ -33,7 +35,8 @@ export class Versions {
   readonly #given = new Set<string>()
   readonly #logins = new Map<object, LoginRequest>()
 
-  constructor(judge: Judge, report: (wrong: string) => void) {
+  constructor(judge: Judge, report: (wrong: string) => void, declareStrict: boolean) {
+    this.declareStrict = declareStrict
     this.#judge = judge
     this.#report = report
   }
@@ -49,7 +52,7 @@ export class Versions {
 
   /** Called at each start of the application. @returns the provider in its options. */
   starts({ name }: Device): KnownProvider {
-    const provider = PROVIDERS[this.of(name)]
+    const provider = { ...PROVIDERS[this.of(name)], isPolicyOpen: !this.declareStrict }
     this.#saved.set(name, withProvider(this.#saved.get(name) ?? [], provider))
     this.#given.add(`${name} ${provider.settings.issuer}`)
     return provider

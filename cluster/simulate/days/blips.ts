@@ -1,0 +1,44 @@
+/** Short failures of the server, after which the caller is owed a token by the next early resend. */
+
+import type { Device } from "../availability/device.ts"
+import { needNewToken } from "./callers.ts"
+import { TIMEOUT_MS } from "./excuses.ts"
+import { progress } from "./grades.ts"
+import type { OrdinaryDay } from "./ordinary-day.ts"
+import { BAD_GATEWAY } from "./server-failures.ts"
+
+/** The commit of the failure and the confirmation of the resend, with the slow storage. */
+const QUORUM_MS = 4_000
+const LOOK_MS = 250
+
+/**
+ * The server responds with 502 from the caller's first request on, for `outageMs`.
+ *
+ * @param resendMs when the manual promises the first resend after that time.
+ */
+export async function meetBlip(
+  day: OrdinaryDay,
+  device: Device,
+  outageMs: number,
+  resendMs: number,
+): Promise<void> {
+  const { calls, home, provider } = day
+  const { scheduler } = home.world
+  const isOwed =
+    day.excuses(device).length === 0 && calls.isCalm(device.name) && !day.versions.declareStrict
+  const beforeMs = provider.attemptAtMs
+  let firstMs = Infinity
+  const look = (): (() => void) =>
+    scheduler.schedule(home.nowMs + LOOK_MS, () => {
+      if (provider.attemptAtMs > beforeMs) firstMs = Math.min(firstMs, provider.attemptAtMs)
+      if (home.nowMs > firstMs + outageMs) provider.fail(null)
+      else cancel = look()
+    })
+  let cancel = look()
+  provider.fail(BAD_GATEWAY)
+  const token = await needNewToken(day, device, { timeoutMs: resendMs + TIMEOUT_MS })
+  cancel()
+  provider.fail(null)
+  if (isOwed && (token === null || provider.attemptAtMs > firstMs + resendMs + QUORUM_MS))
+    day.report(progress(`rule 4: ${device.name} doesn't recover ${resendMs} ms after a 502`))
+}
