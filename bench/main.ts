@@ -10,6 +10,7 @@ import { basename } from "node:path"
 import { toolArguments } from "../cluster/tool-arguments.ts"
 import { coldRefreshes } from "./cold.ts"
 import { compareEvents } from "./events/compare.ts"
+import { compareFailures } from "./failures/compare.ts"
 import { gateways } from "./gateway.ts"
 import { idle } from "./idle.ts"
 import { kills } from "./killed.ts"
@@ -31,15 +32,15 @@ import { webServers } from "./web-servers.ts"
 const USAGE = `usage: npm run bench -- [OPTION]... [ROW]...
 
 Rows:            refresh cold stampede trace killed storage once web start rss gateway
-Only if named:   open leader idle mcp events
+Only if named:   open leader idle mcp events failures
 
   --rounds N        how often to measure (default: 100, and fewer for slow rows)
   --warm-ups N      refresh: rounds that aren't counted (default: 10)
   --gap MS          refresh: the pause between rounds (default: 120)
   --minutes N       idle: how long to watch (default: 1)
   --processes N     stampede: measure only 2, 8 or 32 processes
-  --beside TARBALL  events, open, start, rss: compare with another packed release
-  --write           put the results into docs/reference/benchmarks.md`
+  --beside TARBALL  events, failures, open, start, rss: compare with another packed release
+  --write           put the results into the manual`
 
 const { positionals, tokens, values } = toolArguments(USAGE, {
   allowPositionals: true,
@@ -92,9 +93,10 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   idle: () => idle(Number(values.minutes)),
   mcp,
   events: () => compareEvents(Number(values.rounds ?? 5), beside),
+  failures: () => compareFailures(beside),
 }
 /** These take minutes or need the npm registry, so they run only when they are named. */
-const LONG = ["open", "leader", "idle", "mcp", "events"]
+const LONG = ["open", "leader", "idle", "mcp", "events", "failures"]
 
 async function run(): Promise<number> {
   const names =

@@ -3,7 +3,9 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-const PAGE = join(import.meta.dirname, "../docs/reference/benchmarks.md")
+const PAGES = ["reference/benchmarks.md", "concepts/alternatives.md"].map((page) =>
+  join(import.meta.dirname, "../docs", page),
+)
 
 /** A row of a measurement's table. */
 export interface Line {
@@ -73,12 +75,14 @@ export function tableOf(lines: readonly Line[]): string {
   ].join("\n")
 }
 
-/** Replaces a measurement's part of the page. The page is a selection, so no part is added. */
+/** Replaces a measurement's part of the manual. That is a selection, so no part is added. */
 export function intoPage(name: string, text: string): void {
   const part = new RegExp(`(<!-- bench ${name} -->\\n)[^]*?(<!-- end -->)`)
-  const page = readFileSync(PAGE, "utf8")
-  writeFileSync(
-    PAGE,
-    page.replace(part, (_, start, end) => `${start}\n${text}\n\n${end}`),
-  )
+  for (const path of PAGES) {
+    const page = readFileSync(path, "utf8")
+    writeFileSync(
+      path,
+      page.replace(part, (_, start, end) => `${start}\n${text}\n\n${end}`),
+    )
+  }
 }

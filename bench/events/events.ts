@@ -91,7 +91,7 @@ async function outage(
   return Math.max(0, ms - outageMs)
 }
 
-/** At a strict server, the resend waits until the token is about to expire, so it is short. */
+/** Releases before 0.11.0 resend only when the token is about to expire, so it is short. */
 async function restartAfter502(setup: Setup): Promise<number> {
   const rejected = await shortToken(setup)
   const fault = { status: 502, remaining: 1, retryAfter: null }

@@ -1,0 +1,82 @@
+/** Takes this build, another release and a plain client through the same failures. */
+
+import {
+  type AuthorizationServer,
+  startAuthorizationServer,
+} from "../../cluster/authorization-server/start.ts"
+import { buildPackage, type Package, PACKAGE } from "../package.ts"
+import { type Line, medianOf, print } from "../table.ts"
+import { FAILURES } from "./failures.ts"
+import { type Conditions, PLAIN_CLIENT, Trial } from "./trial.ts"
+
+/** No client is told the policy. */
+const POLICIES = {
+  strict: { type: "strict" },
+  grace: { type: "grace", windowSeconds: 30, answers: "new" },
+} as const
+/** A trial mostly waits, but may keep a refresh worker in memory meanwhile. */
+const TRIALS_AT_ONCE = 28
+
+export async function compareFailures(other: Package | null): Promise<readonly Line[]> {
+  if (other === null) throw new Error("name the previous release with --beside TARBALL")
+  print("Logins kept, and the time to a token. This takes about ten minutes")
+  buildPackage()
+  const servers = new Map<string, AuthorizationServer>()
+  for (const [name, replayPolicy] of Object.entries(POLICIES))
+    servers.set(
+      name,
+      await startAuthorizationServer({ replayPolicy, accessTokenTtlSeconds: 3_600 }),
+    )
+  const queue = new TrialQueue()
+  const lines = FAILURES.flatMap((failure) =>
+    [...servers].flatMap(([name, server]) =>
+      [1, 2].map(async (computers): Promise<Line> => {
+        const cells = [PACKAGE.library, other.library, PLAIN_CLIENT].map((library) =>
+          cellOf(queue, { computers, failure, library, server }),
+        )
+        const [result = "", released = "", plain = ""] = await Promise.all(cells)
+        const measured = `${failure.name}; ${name}; ${computers === 1 ? "one computer" : "two"}`
+        print(`  ${measured}: ${result} | ${released} | ${plain}`)
+        return { measured, result, beside: { [other.name]: released, "Plain client": plain } }
+      }),
+    ),
+  )
+  await Promise.allSettled(lines)
+  for (const server of servers.values()) await server.close()
+  return Promise.all(lines)
+}
+
+async function cellOf(queue: TrialQueue, conditions: Omit<Conditions, "fate">): Promise<string> {
+  const { fates } = conditions.failure
+  const waits = await Promise.all(fates.map((fate) => queue.run({ ...conditions, fate })))
+  const kept = waits.filter((ms) => ms !== null)
+  const share = `${kept.length} of ${waits.length}`
+  if (kept.length === 0) return share
+  const seconds = medianOf(kept) / 1_000
+  return `${share}, ${seconds.toFixed(seconds < 10 ? 1 : 0)} s`
+}
+
+/** Trials wait side by side. They are prepared one at a time, because that keeps a core busy. */
+class TrialQueue {
+  readonly #running = new Set<Promise<unknown>>()
+  #ready: Promise<unknown> = Promise.resolve()
+
+  run(conditions: Conditions): Promise<number | null> {
+    const [before, prepared] = [this.#ready, Promise.withResolvers<void>()]
+    this.#ready = prepared.promise
+    return before.then(async () => {
+      while (this.#running.size >= TRIALS_AT_ONCE) await Promise.race(this.#running)
+      const trial = new Trial(conditions)
+      const result = trial
+        .prepare()
+        .finally(prepared.resolve)
+        .then(() => trial.measure())
+        .finally(() => trial.close())
+      const ended: Promise<unknown> = Promise.allSettled([result]).then(() =>
+        this.#running.delete(ended),
+      )
+      this.#running.add(ended)
+      return result
+    })
+  }
+}
