@@ -274,7 +274,8 @@ test.each([0, 2, 5, 500])(
         cluster.demand(at, true)
         await cluster.runFor(apartMs)
       }
-      await cluster.runFor(5_000)
+      // That includes a second for the attempt to reach a quorum.
+      await cluster.runFor(6_000)
       for (const at of [3, 4, 5])
         expect(cluster.status(at)).toMatchObject({ quorum: false, generation })
       await cluster.runFor(5 * MINUTE_MS)

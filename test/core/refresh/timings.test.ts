@@ -6,6 +6,9 @@ import { LAST_RESORT_MS } from "../../../cluster/simulate/story/invariants.ts"
 import { LATE_MS } from "../../../cluster/simulate/world/request.ts"
 import {
   CLOCK_UNCERTAINTY_MS,
+  CONFIRM_OPTIONAL_MS,
+  CONFIRM_REQUIRED_MS,
+  CONFIRMATION_LIFE_MS,
   ORDER_SEND_TIMEOUT_MS,
   ORDER_ACCEPT_TIMEOUT_MS,
   PEER_CLOCK_ERROR_MS,
@@ -31,6 +34,10 @@ test("a worker has given up before the wait for its request ends, by any member'
 
 test("the short wait after a timeout does not outlast the long wait", () => {
   expect(RESPONSE_TIMEOUT_MS + LATE_ARRIVAL_MS).toBeLessThanOrEqual(REQUEST_LIFE_MS)
+})
+
+test("an attempt to reach a quorum ends before its result expires", () => {
+  expect(Math.max(CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS)).toBeLessThan(CONFIRMATION_LIFE_MS)
 })
 
 test("a resend that waits for the peers is still ordered within the grace window", () => {
