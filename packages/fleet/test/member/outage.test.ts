@@ -147,6 +147,22 @@ async function doubtful(options: Partial<FleetWorldOptions> = {}): Promise<Watch
   return fleet
 }
 
+test("a takeover just after the store has returned reads the record before it sends", async () => {
+  const fleet = new WatchedFleet()
+  await fleet.logIn()
+  fleet.process(0).reaches = false
+  fleet.need(0)
+  fleet.need(1)
+  await fleet.runFor(2 * MINUTE_MS)
+  expect(fleet.generations()).toEqual([1, 2, 2])
+
+  fleet.process(0).reaches = true
+  await fleet.takeOver(0)
+
+  expect(fleet.generations()).toEqual([2, 2, 2])
+  expect(fleet.sent).toHaveLength(1)
+})
+
 test("only the user has a token sent again that another process has sent", async () => {
   const fleet = await doubtful({ hasSpool: false })
   fleet.process(0).crash()
