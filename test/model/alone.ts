@@ -38,14 +38,25 @@ function isOwnLock(moment: Moment, index: number): boolean {
 export function mayResend(moment: Moment, index: number): boolean {
   const { rules, state } = moment
   const { token, resends } = moment.journalOf(index)
-  const { dead, givenUp, removed } = moment.viewOf(index)
+  const { dead, givenUp, removed, spenders } = moment.viewOf(index)
   if (rules.resend === "never" || dead || has(removed, index)) return false
   if (resends === UNKNOWN_RESENDS || givenUp === true) return false
   if (!isOwnLock(moment, index) || token !== moment.newestOf(index)) return false
   if (!moment.isInDoubt(index, token)) return false
   const isOpen = moment.isInWindow(token)
   if (!isOpen && !rules.afterWindow) return false
-  return (isOpen && rules.resend === "any") || !state.late.some((each) => each.token === token)
+  if (isOpen && rules.resend === "any") return true
+  // After a takeover, a request that is still on its way may be another member's.
+  const isEarly = rules.policy !== "confirm" && spenders === 0
+  return state.late.every((each) => each.token !== token || (isEarly && each.mark !== undefined))
+}
+
+/** Since its last request, another member may have taken the holder's refresh lock over. */
+function needsQuorum(moment: Moment, index: number): boolean {
+  const { confirms, policy } = moment.rules
+  const { lock, token } = moment.journalOf(index)
+  const mayRevoke = policy === "strict" || policy === "confirm" || !moment.isInWindow(token)
+  return confirms && lock > 0 && mayRevoke
 }
 
 export function resend(moment: Moment, index: number): void {
@@ -53,12 +64,16 @@ export function resend(moment: Moment, index: number): void {
   // A member doesn't send again before it has met the others, because its disk may have been
   // restored and the doubt may have ended long ago.
   if (moment.member(index).stale !== null && waitsForOthers(moment.rules)) return
+  if (needsQuorum(moment, index) && !moment.isConfirmed(index)) return
   const { token } = moment.journalOf(index)
   moment.addStep(`m${index} has token ${token} sent again`, (to) => orderResend(moment, index, to))
 }
 
 export function orderResend(moment: Moment, index: number, to: State): void {
   const { token, lock } = moment.journalOf(index)
+  to.late = to.late.map((each) =>
+    each.token === token && each.mark === "failed" ? { ...each, mark: "overtaken" } : each,
+  )
   dropRefreshWorker(to, index)
   const key = moment.keyOf(index, token, Math.max(lock, 0))
   at(to.members, index).worker = { ...idle(), phase: PHASE.ready, token, key, lock, again: 1 }
@@ -87,7 +102,7 @@ export function refreshAlone(moment: Moment, index: number): void {
   const lock = usesLock ? view.lock : 0
   giveOrder(moment, index, `the user lets m${index} spend token ${token}`, token, lock, (to) => {
     useUpBudget(to, "override")
-    if (!rules.checksAfterRisk) to.riskTaken = 1
+    moment.acceptRisk(to, token)
   })
 }
 

@@ -46,6 +46,24 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     { loss: 1, consent: 1, takeover: 1 },
     { handOver: "same-level" },
   ),
+  broken(
+    "a holder resends without a confirmation, after a takeover",
+    ["S1b", 16],
+    { loss: 1, overrule: 1 },
+    { confirms: false },
+  ),
+  broken(
+    "the user takes over while the holder's request is on its way",
+    ["S1b", 14],
+    { loss: 1, overrule: 1 },
+    { checksAfterRisk: true },
+  ),
+  broken(
+    "the first request arrives after an early resend",
+    ["S1b", 9],
+    { error: 1 },
+    { checksAfterRisk: true },
+  ),
   broken("the refresh worker repeats a lost POST", ["S1", 6], { loss: 1 }, { repeats: true }),
   broken(
     "nothing is recorded before the first byte",
@@ -254,7 +272,7 @@ export const BROKEN_CASES: readonly BrokenCase[] = [
     "after a disk was put back, its old records are used",
     ["S1b", 14],
     { image: 1, loss: 1, partition: 1 },
-    { rollback: "acting" },
+    { rollback: "acting", confirms: false },
   ),
   broken(
     "strict, the user removes the holder of an open lock",

@@ -55,13 +55,16 @@ function entriesOf({ view, lineages }: Found, members: number): readonly Entry[]
       .filter((token) => !rivals(token))
       .flatMap((token) =>
         everyone.flatMap((holder) =>
-          [0, ...locks].map((replaces): Entry => ({
-            type: "lock",
-            lock: view.lastLock + 1,
-            token,
-            holder,
-            replaces,
-          })),
+          [0, ...locks].flatMap((replaces) =>
+            [false, true].map((consent): Entry => ({
+              type: "lock",
+              lock: view.lastLock + 1,
+              token,
+              holder,
+              replaces,
+              consent,
+            })),
+          ),
         ),
       ),
     ...locks.map((lock): Entry => ({ type: "unspent", lock })),
@@ -133,6 +136,7 @@ describe("the log accepts the same entries as the model", () => {
   const long = [
     walk("strict", { loss: 1, unspent: 1 }, {}, LONG),
     walk("strict, a login and a logout", { login: 1, logout: 1 }),
+    walk("strict, a takeover", { loss: 1, overrule: 1 }),
     walk("strict, a removal", { remove: 1, unspent: 1 }),
     walk("grace with a new pair", { machineCrash: 1, loss: 1 }, { policy: "grace-new" }),
     walk("reject, two takeovers", { takeover: 2 }, REJECT, TRIO),

@@ -20,6 +20,8 @@ export type Entry =
       readonly holder: number
       /** The open refresh lock that this one replaces in a takeover, or 0. */
       readonly replaces: number
+      /** True if the user has allowed that. */
+      readonly consent?: boolean
       /** The API for which the refresh lock asks for a token. Absent if there is only one API. */
       readonly api?: number
     }
@@ -169,7 +171,8 @@ function acceptLock(view: View, entry: Extract<Entry, { type: "lock" }>, rules: 
   const { token, holder, replaces, lock } = entry
   if (view.head !== token || view.dead || has(view.removed, holder)) return view
   if (view.lock !== replaces || (rules.refusalCloses && view.refused)) return view
-  if (replaces !== 0 && rules.takeover === "never" && rules.handOver === "never") return view
+  const needsConsent = rules.takeover === "never" && rules.handOver === "never"
+  if (replaces !== 0 && needsConsent && entry.consent !== true) return view
   return {
     ...view,
     lock,

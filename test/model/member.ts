@@ -10,6 +10,7 @@ import { useUpBudget } from "./moment.ts"
 import type { Rules } from "./rules.ts"
 import { giveOrder, resend, refreshAlone, useToken } from "./alone.ts"
 import { at, PHASE, REPLY, type State, UNKNOWN_RESENDS } from "./state.ts"
+import { takeOverByConsent } from "./takeover.ts"
 
 export function memberSteps(moment: Moment, index: number): void {
   const { rules } = moment
@@ -28,6 +29,7 @@ export function memberSteps(moment: Moment, index: number): void {
   publish(moment, index)
   resend(moment, index)
   handOverSteps(moment, index)
+  takeOverByConsent(moment, index)
   refreshAlone(moment, index)
   useToken(moment, index)
 }

@@ -13,11 +13,14 @@ const STATES_MAX = 100_000
 
 /** Returns what a search must have seen. Otherwise it proves nothing. */
 function mustSee({ happens }: Case): string[] {
-  return (happens.machineCrash ?? 0) > 0 ? ["all refreshed", "in doubt"] : ["all refreshed"]
+  const { error, machineCrash, overrule } = happens
+  const doubts = (machineCrash ?? error) === undefined ? [] : ["in doubt"]
+  return ["all refreshed", ...doubts, ...(overrule === undefined ? [] : ["taken over"])]
 }
 
-/** Cases that take only a moment, one for each way in which servers treat a second use. */
+/** Cases that take only a moment: a takeover, and one for each way in which servers treat a second use. */
 const QUICK = [
+  "strict, a takeover, and the holder returns",
   "strict, a removal and a login",
   "reject, a removal and a takeover",
   "grace with the same pair",

@@ -110,10 +110,25 @@ export class Moment {
     if (after.dead && !before.dead && this.#isLoginAlive(to, before))
       to.problems |= PROBLEM.wrongLogin
     if (entry.type === "rejected" && before.refused) to.problems |= PROBLEM.refusedAgain
-    const gambles = entry.type === "remove" && before.holder === entry.member
-    if (gambles && !this.rules.checksAfterRisk) to.riskTaken = 1
+    if (entry.type === "remove" && before.holder === entry.member) this.acceptRisk(to, before.head)
+    if (entry.type === "lock" && entry.consent === true) this.#takenOver(to, entry.token)
     if (entry.type === "logout") to.logouts[0] = at(to.logouts, 0) + 1
     to.log.push(entry)
+  }
+
+  acceptRisk(to: State, token: Token): void {
+    if (this.rules.checksAfterRisk || to.risked.includes(token)) return
+    to.risked = [...to.risked, token].toSorted((a, b) => a - b)
+  }
+
+  /**
+   * The next request is a permitted repetition. It may cost the login only if the warning has come
+   * true: the server has processed a request of the holder, or one is under way.
+   */
+  #takenOver(to: State, token: Token): void {
+    to.posts[token] = 0
+    to.twice[token] = 1
+    if (to.server.parent.includes(token) || this.mayStillArrive(token)) this.acceptRisk(to, token)
   }
 
   #accepted(view: View, entry: Entry): View {
@@ -161,6 +176,12 @@ export class Moment {
   isConnected(index: number): boolean {
     const { up, isolated } = this.member(index)
     return up === 1 && isolated === 0 && this.quorum
+  }
+
+  /** True if it also knows the whole log. */
+  isConfirmed(index: number): boolean {
+    const { applied, stale } = this.member(index)
+    return this.isConnected(index) && stale === null && applied === this.state.log.length
   }
 
   /** True if the member decides alone, because it reaches no quorum or was removed. */

@@ -7,7 +7,7 @@ import { Moment, type Setting } from "./moment.ts"
 import { exactKey } from "./state-keys.ts"
 import { allSteps } from "./protocol.ts"
 import { describeState } from "./replies.ts"
-import { start, type State } from "./state.ts"
+import { hasSecondUse, start, type State } from "./state.ts"
 
 type Check = (to: State, from: State) => boolean
 const ANY: Check = () => true
@@ -71,8 +71,7 @@ export class PossibleStates {
     if (kept.size === 0) throw this.forbidden(why)
     if (kept.size > STATES_MAX) throw this.forbidden("too many ways: the trace says too little")
     const lawful = [...kept.values()].filter(
-      ({ posts, riskTaken }) =>
-        rules.policy !== "strict" || riskTaken > 0 || !posts.some((count) => count > 1),
+      (state) => rules.policy !== "strict" || !hasSecondUse(state),
     )
     if (lawful.length === 0) throw this.forbidden("a token was sent twice")
     this.states = lawful

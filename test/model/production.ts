@@ -173,7 +173,7 @@ export class Production {
           replaces,
           atMs: 0,
           waitedMs: null,
-          consent: false,
+          consent: entry.consent === true,
         }
       }
       case "unspent":

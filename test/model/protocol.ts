@@ -13,7 +13,7 @@ import { foldTo } from "./compact.ts"
 import { Moment, type Setting } from "./moment.ts"
 import { faultSteps, userSteps } from "./users.ts"
 import { canonicalKey } from "./state-keys.ts"
-import { at, PROBLEM, PHASE, start, type State } from "./state.ts"
+import { at, hasSecondUse, PROBLEM, PHASE, start, type State } from "./state.ts"
 
 export function protocol(setting: Setting): Model<State> {
   const moment = (state: State): Moment => new Moment(setting, state)
@@ -33,6 +33,7 @@ export function protocol(setting: Setting): Model<State> {
         return state.server.generation[head] === setting.bounds.generations
       },
       "in doubt": inDoubt,
+      "taken over": (state) => foldTo(state, state.log.length, setting.rules).tookOver,
       dead: (state) => foldTo(state, state.log.length, setting.rules).dead,
       revoked: (state) => state.server.revoked.includes(1),
     },
@@ -76,13 +77,13 @@ function invariants(
   const strict = rules.policy === "strict"
   const lastResort =
     (strict && rules.resend === "gone") || (isTimed(rules.policy) && rules.afterWindow)
-  const harmless = bounds.machineCrash + bounds.loss + bounds.image === 0
+  const harmless = bounds.machineCrash + bounds.loss + bounds.error + bounds.image === 0
   const revoked = PROBLEM.revokedHeld | PROBLEM.revokedLost
   const last = (state: State): View => foldTo(state, state.log.length, rules)
   return {
-    S1: (state) => !strict || state.riskTaken > 0 || !state.posts.some((count) => count > 1),
-    S1b: (state) => state.riskTaken > 0 || (state.problems & PROBLEM.revokedHeld) === 0,
-    S1c: (state) => state.riskTaken > 0 || lastResort || (state.problems & revoked) === 0,
+    S1: (state) => !strict || !hasSecondUse(state),
+    S1b: (state) => (state.problems & PROBLEM.revokedHeld) === 0,
+    S1c: (state) => lastResort || (state.problems & revoked) === 0,
     S2: (state) => (state.problems & PROBLEM.wrongLogin) === 0,
     E: (state) => {
       const { head, family } = last(state)

@@ -86,6 +86,10 @@ function sentSteps(moment: Moment, index: number): void {
   moment.addLimitedStep("loss", `${name} gives up, token ${token} still on the way`, (to) => {
     dropRefreshWorker(to, index)
   })
+  moment.addLimitedStep("error", `${name} gets an error, token ${token} still on the way`, (to) => {
+    to.late.push({ token, key, mark: "failed" })
+    end(index)(to)
+  })
   crash(moment, index)
 }
 
@@ -138,10 +142,10 @@ export function crash(moment: Moment, index: number): void {
  */
 export function serverSteps(moment: Moment): void {
   const { rules, state } = moment
-  state.late.forEach(({ token, key }, index) => {
+  state.late.forEach(({ token, key, mark }, index) => {
     moment.addStep(`a late request with token ${token} arrives, no refresh worker waits`, (to) => {
       to.late.splice(index, 1)
-      answer(to, rules.policy, token, key)
+      answer(to, rules.policy, token, key, mark === "overtaken" && !rules.checksAfterRisk)
     })
   })
   if (!isTimed(rules.policy)) return

@@ -60,9 +60,14 @@ export interface Rules {
   readonly takeover: "never" | "policy" | "expiry"
   /**
    * When a holder in doubt may send a second time: never, once its first request can't arrive any
-   * more, or at any time.
+   * more or has got an error (an early resend), or at any time.
    */
   readonly resend: "never" | "gone" | "any"
+  /**
+   * True if it first has a quorum confirm its view, unless the server tolerates the resend. Releases
+   * before 0.11.0 don't.
+   */
+  readonly confirms: boolean
   /**
    * Whether a holder in doubt gives up its resend (`hand-over.ts`). With `new-level`, no older
    * release can open its profile afterwards.
@@ -162,10 +167,7 @@ export interface Rules {
    * may not be connected. Traces of production need this.
    */
   readonly connections: "seen" | "unseen"
-  /**
-   * True if the invariants are also checked after the user removed the holder of an open refresh
-   * lock.
-   */
+  /** True if neither a risk that the user has accepted nor an early resend excuses anything. */
   readonly checksAfterRisk: boolean
 }
 
@@ -180,6 +182,7 @@ export const SAFE: Rules = {
   repeats: false,
   takeover: "never",
   resend: "gone",
+  confirms: true,
   handOver: "never",
   afterWindow: true,
   settles: true,
@@ -208,6 +211,7 @@ export const EVENTS = [
   "appCrash",
   "machineCrash",
   "loss",
+  "error",
   "throttle",
   "partition",
   "sleep",
@@ -218,6 +222,7 @@ export const EVENTS = [
   "logout",
   "override",
   "consent",
+  "overrule",
   "remove",
   "image",
 ] as const

@@ -87,10 +87,13 @@ function settingOf({ voters, learners, policy, lastResort }: Plan): Setting {
       ...(asks ? { resend: "never" } : {}),
       restart: "knows-snapshot",
       connections: "unseen",
+      // A run doesn't show when a member has asked for a quorum.
+      confirms: false,
     },
     bounds: {
       ...UNBOUNDED,
       consent: 0,
+      overrule: 0,
       members,
       voters: (1 << voters) - 1,
       generations: Infinity,

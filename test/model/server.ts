@@ -24,8 +24,18 @@ export function issue(state: State, family: number, parent: Token): Token {
   return token
 }
 
-/** Answers one request with the new token, or with a rejection. */
-export function answer(state: State, policy: Policy, token: Token, key: number): Token {
+/**
+ * Answers one request with the new token, or with a rejection.
+ *
+ * @param isExcused true if the invariants allow that this request revokes the login.
+ */
+export function answer(
+  state: State,
+  policy: Policy,
+  token: Token,
+  key: number,
+  isExcused: boolean = false,
+): Token {
   const { server } = state
   const family = at(server.family, token)
   if (server.revoked[family] === 1) return REPLY.refused
@@ -37,7 +47,8 @@ export function answer(state: State, policy: Policy, token: Token, key: number):
   const lenient = secondAnswer(state, policy, token, key)
   if (lenient !== null) return lenient
   server.revoked[family] = 1
-  state.problems |= holds(state, current) ? PROBLEM.revokedHeld : PROBLEM.revokedLost
+  if (!isExcused && !state.risked.includes(token))
+    state.problems |= holds(state, current) ? PROBLEM.revokedHeld : PROBLEM.revokedLost
   return REPLY.refused
 }
 

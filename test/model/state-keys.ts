@@ -15,7 +15,7 @@ const bits = (value: number, to: Renaming): number =>
 function entryKey(entry: Entry, to: Renaming): string {
   switch (entry.type) {
     case "lock":
-      return `T${entry.lock},${entry.token},${to[entry.holder]},${entry.replaces},${entry.api ?? ""}`
+      return `${entry.consent ? "C" : "T"}${entry.lock},${entry.token},${to[entry.holder]},${entry.replaces},${entry.api ?? ""}`
     case "unspent":
       return `U${entry.lock}`
     case "doubt":
@@ -67,11 +67,11 @@ function keyUnder(state: State, to: Renaming): string {
 /** Returns the part of the key that doesn't depend on the members' names. */
 function namelessKey(state: State): string {
   const { current, family, key, parent, revoked, used, window } = state.server
-  const late = state.late.flatMap(({ token, key: named }) => [token, named])
+  const late = state.late.flatMap(({ token, key: named, mark }) => [token, named, mark])
   return [
     [...parent, -1, ...family, -1, ...key, -1, ...late, -1, ...state.posts, -1, ...state.twice],
     [...current, -1, ...revoked, -1, ...used, -1, ...window, -1, ...state.logouts],
-    [...state.budget, state.riskTaken, state.problems],
+    [...state.budget, state.problems, ...state.risked],
   ].join("|")
 }
 

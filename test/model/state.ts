@@ -105,6 +105,13 @@ export interface Server {
   key: number[]
 }
 
+export interface LateRequest {
+  readonly token: Token
+  readonly key: number
+  /** `failed`: its sender has got an error. `overtaken`: that sender has then resent early. */
+  readonly mark?: "failed" | "overtaken"
+}
+
 export interface State {
   /** The view after the entries that all members have applied. */
   base: View
@@ -113,17 +120,14 @@ export interface State {
   /** Proposals that may still be committed. */
   delayed: Entry[]
   /** Requests that may still arrive although no refresh worker waits for them. */
-  late: { token: Token; key: number }[]
+  late: LateRequest[]
   server: Server
   /** For each token: how often it was sent, without permitted repetitions. */
   posts: number[]
   /** Tokens that were sent twice, because the policy allows it or because the holder sent again. */
   twice: number[]
-  /**
-   * 1 if the user removed the holder of an open refresh lock, or allowed a member to refresh at a
-   * risk.
-   */
-  riskTaken: number
+  /** The tokens whose second use the user has accepted, in ascending order. */
+  risked: readonly Token[]
   problems: number
   /**
    * For each family: the number of logouts before its login began. The first element is the current
@@ -209,7 +213,7 @@ export function start(bounds: Bounds, apis: number = 1): State {
     },
     posts: [0, 0],
     twice: [0, 0],
-    riskTaken: 0,
+    risked: [],
     problems: 0,
     logouts: [0, 0],
     budget: EVENTS.map((event) => bounds[event]),
@@ -262,4 +266,9 @@ export function holds(state: State, token: Token): boolean {
   const comes = ({ worker }: Member): boolean =>
     worker.phase === PHASE.answered && worker.answer === token
   return isDurable(state, token) || state.members.some(comes)
+}
+
+/** True if a token was sent twice, although neither a rule nor the user has allowed that. */
+export function hasSecondUse({ posts, risked }: State): boolean {
+  return posts.some((count, token) => count > 1 && !risked.includes(token))
 }

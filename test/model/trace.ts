@@ -388,7 +388,11 @@ export class Follower {
   #ended({ member, end }: Event<"ended">): void {
     const worker = `the refresh worker of m${member}`
     const lost = new RegExp(`^the request with token \\d+ of m${member} is lost$`)
-    if (end === "replied") return
+    if (end === "replied") {
+      // If the server hasn't seen the request, a proxy has answered it.
+      if (!this.#replies.has(member)) this.#ways.step([new RegExp(`^${worker} gets an error`)])
+      return
+    }
     if (end === "silent") {
       this.#replies.set(member, "silent")
       // It isn't known whether the request still arrives. A lost reply needs no step of its own.
