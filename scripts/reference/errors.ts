@@ -63,7 +63,7 @@ export function causeReference(): string {
   const rows = (Object.keys(OWN_CAUSES) as CauseGroup[]).map((reason) => [
     OWN_CAUSES[reason].map((cause) => `\`${cause}\``).join(", "),
     inMarkdown(details[reason].replace(/ \(\{code\}\)/, "")),
-    inMarkdown((actions[reason] ?? "").replace("{device}", "that device")),
+    inMarkdown((actions[reason] ?? "").replace("{device}", "the named device")),
   ])
   return table(["Cause", "Explanation for the user", "Suggested action"], rows)
 }

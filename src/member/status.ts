@@ -16,6 +16,8 @@ import {
   takeoverFromMs,
 } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
+import { ELSEWHERE } from "../core/refresh/causes.ts"
+import { lastFailureRow } from "../core/refresh/state/audit-log.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import {
@@ -24,6 +26,7 @@ import {
   lacksRefreshToken,
   possibleTokenSenders,
 } from "../core/refresh/state/members.ts"
+import { isLocalFailure } from "../core/status/advice.ts"
 import { refreshesWithoutQuorum } from "../core/status/fail-fast.ts"
 import type { StageCause } from "../core/status/stage.ts"
 import { loginExpiryFields } from "../core/status/status.ts"
@@ -212,6 +215,7 @@ export class StatusReport {
         stateMachine.loginProvider.settings(state),
         this.#nextMs(view),
       ),
+      cause: this.#attributed(since.cause, view),
       ...login.finalResults.committedVersion,
       ...(isCatchingUp && { epoch: token.epoch, generation: token.generation }),
       quorum: this.#hasQuorum() && !run.hasStopped && !oldDisk.isWaiting,
@@ -254,6 +258,14 @@ export class StatusReport {
   #hasQuorum(): boolean {
     const { replicatedLog } = this.#options
     return replicatedLog.hasQuorum && !replicatedLog.isStarting
+  }
+
+  /** Marks a cause from the log that only another device has met. */
+  #attributed(cause: StageCause, { planner, stateMachine: { state } }: LoginView): StageCause {
+    if (cause === null || cause === planner.trouble || !isLocalFailure(cause)) return cause
+    const { self } = this.#options
+    const by = lastFailureRow(state.auditLog)?.by ?? self
+    return publicKeyFromMemberId(by) === publicKeyFromMemberId(self) ? cause : cause + ELSEWHERE
   }
 
   #storageState(): string | undefined {

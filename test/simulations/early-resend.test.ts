@@ -145,7 +145,10 @@ test("a 403 page releases the lock, unless an earlier request is in doubt", asyn
   const outage = { status: 403, ...PAGE }
   const { cluster: denied } = await during(outage)
   await denied.runFor(5_000)
-  expect(denied.status(1)).toMatchObject({ holder: null, cause: "refused_place_http_403" })
+  expect(denied.status(1)).toMatchObject({
+    holder: null,
+    cause: "refused_place_http_403_elsewhere",
+  })
 
   const { cluster, times } = await during({ status: 502 })
   await cluster.runFor(1_000)

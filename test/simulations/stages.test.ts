@@ -80,7 +80,7 @@ test.each<[string, (apart: Apart) => unknown, string]>([
   [
     "the storage is down",
     ({ storage }) => (storage.fault = () => "request lost"),
-    "The storage witness can't be used Check the network and the URL.",
+    "The storage witness can't be used Check the network and the URL. To continue without the storage, open m0.",
   ],
   [
     "the storage can be read, but each write fails",
@@ -90,7 +90,7 @@ test.each<[string, (apart: Apart) => unknown, string]>([
   [
     "the storage can be read, but each write hangs",
     ({ storage }) => (storage.writeMs = 60_000),
-    "The storage witness can't be used Check the network and the URL.",
+    "The storage witness can't be used Check the network and the URL. To continue without the storage, open m0.",
   ],
 ])("if %s, the banner is silent, then connecting, and then explains", async (_, harm, last) => {
   const apart = await Apart.paired()
@@ -136,7 +136,7 @@ test("a recovery is offered only after half a minute, and a sleep starts the wai
   const shown = watch(home, last)
   await home.runFor(60_000)
 
-  const open = "Connecting... Open another device of this login, or check the network."
+  const open = "Connecting... Open m0 or m1, or check the network."
   expect(shown).toEqual(["5 s: Connecting...", `14 s: ${open}`, `30 s: ${open} [recover]`])
 
   last.sleep()

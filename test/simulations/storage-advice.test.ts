@@ -187,3 +187,19 @@ test("a device that was removed while off is told so as a guess, and can join af
   await apart.meet()
   expect(describeStage(third.status()).actions).toMatchObject([{ type: "join" }])
 })
+
+test("only the device that the server has blocked is told to change its network", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop } = apart
+  await apart.meet()
+  home.world.server.setFaults({ refusedPlaces: [laptop.member.place] })
+
+  await home.finish(laptop.application.session.getToken({ mode: "force" }).catch(() => {}))
+  await home.runFor(5_000)
+
+  expect([laptop, desk].map((one) => one.status().cause)).toEqual([
+    "refused_place_ip_restricted",
+    "refused_place_ip_restricted_elsewhere",
+  ])
+  expect(describeStage(desk.status()).detail).toContain("failed on m1")
+})

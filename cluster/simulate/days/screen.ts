@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util"
 
 import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
+import { originalCause } from "../../../src/core/refresh/causes.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Session } from "../../../src/session/types.ts"
 import type { Device } from "../availability/device.ts"
@@ -65,7 +66,8 @@ function bannerOf(status: ClusterStatus): Banner {
   const { action, actions, detail, silent, text, title } = describeStage(status)
   return {
     stage,
-    cause,
+    // The excuses describe a failure, whichever device has met it.
+    cause: cause && originalCause(cause),
     text: `${title}\n${text}`,
     isSilent: silent,
     explains: detail !== null,

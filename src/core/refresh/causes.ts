@@ -147,7 +147,16 @@ const CERTIFICATES: readonly (readonly [codes: RegExp, problem: CertificateProbl
 ]
 const SYSTEM_ERROR = /^E[A-Z]+(?:_[A-Z]+)*$/
 
-export function parseCause(code: CauseCode): Cause {
+/** In a status, this follows the cause of a failure that is local to another device. */
+export const ELSEWHERE = "_elsewhere"
+
+/** Returns the cause as the device that has met the failure names it. */
+export function originalCause(code: CauseCode): CauseCode {
+  return code.endsWith(ELSEWHERE) && !GROUP_OF.has(code) ? code.slice(0, -ELSEWHERE.length) : code
+}
+
+export function parseCause(given: CauseCode): Cause {
+  const code = originalCause(given)
   const group = GROUP_OF.get(code)
   if (group !== undefined) return { type: "own", group }
   if (serverCodeFromTargetCause(code) !== null) return { type: "target-refused" }

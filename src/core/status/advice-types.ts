@@ -92,7 +92,6 @@ export type Step =
   | {
       readonly type:
         | "open-holder" // it may have the only valid refresh token
-        | "open" // it would restore the quorum, or bring a restored profile up to date
         | "recover-lost" // only if `devices` are permanently lost
         | "recover-lost-with-storage" // only if the storage is lost, too
         | "recover-elsewhere" // on `devices`, if waiting doesn't help
@@ -101,6 +100,8 @@ export type Step =
         | "remove-stolen"
       readonly devices: readonly string[]
     }
+  /** That would restore the quorum, or bring a restored profile up to date. */
+  | { readonly type: "open"; readonly devices: readonly string[]; readonly needsAll?: boolean }
   /** On one of `devices`, or here if there are none. It may need an earlier step first. */
   | { readonly type: "log-in"; readonly devices: readonly string[]; readonly needsQuorum: boolean }
   | { readonly type: "fix-storage"; readonly problem: string }

@@ -21,12 +21,13 @@ import type {
 } from "./advice-types.ts"
 import {
   allowsStandbyLogin,
+  devicesForQuorum,
   isThirdDevice,
   mayGetVote,
   storageProblemOf,
   whenAlone,
 } from "./alone.ts"
-import { isFull, isVoter, mayRefresh, namesOf, otherDevices } from "./devices.ts"
+import { absentDevices, isFull, isVoter, mayRefresh, namesOf, otherDevices } from "./devices.ts"
 import { isInTrouble, type Stage } from "./stage.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
@@ -140,6 +141,23 @@ export function reasonOf(stage: Stage, code: string): Reason {
       return "other"
   }
 }
+
+/**
+ * True if the failure comes from one device's network, proxy or trusted certificates. A failed
+ * connection doesn't count, because each device repeats that by itself without a log entry.
+ */
+export function isLocalFailure(code: string): boolean {
+  return code === "captive_portal" || code === "http_511" || LOCAL.has(reasonOf("connecting", code))
+}
+
+const LOCAL: ReadonlySet<Reason> = new Set([
+  "proxy",
+  "proxy_refused",
+  "proxy_invalid",
+  "refused_here",
+  "untrusted",
+  "other_host",
+])
 
 const REASON_OF_REFUSAL: Readonly<Record<RefusalReason, Reason>> = {
   place: "refused_here",
@@ -283,16 +301,16 @@ function stepsWithoutQuorum(status: AdviceStatus): readonly Step[] {
     const type = mayRefresh(status) ? "recover-for-restored" : "recover-on-restored"
     return [{ type, devices: namesOf(restored.slice(0, 1)) }]
   }
-  const away = others.filter(({ connected }) => !connected)
+  const away = absentDevices(status)
+  const open: Step = { type: "open", ...devicesForQuorum(status) }
   // A device that sleeps may still look connected.
-  if (away.length === 0)
-    return others.length === 0 ? [] : [{ type: "open", devices: namesOf(others) }]
+  if (away.length === 0) return others.length === 0 ? [] : [open]
   const devices = namesOf(away)
   const hasStorage = status.storageWitness !== undefined
   const isMinority = away.length > 1 && away.length === others.length && !hasStorage
   return [
     // The device that wrote an unreadable object may have replaced those that this one knows.
-    status.storageWitness === "unreadable" ? { type: "meet" } : { type: "open", devices },
+    status.storageWitness === "unreadable" ? { type: "meet" } : open,
     ...(mayGetVote(status) ? [{ type: "get-vote" } as const] : []),
     ...(isMinority ? [{ type: "join-network" } as const] : []),
     { type: "find-devices" },
@@ -305,7 +323,7 @@ function stepsAfterRestore(status: AdviceStatus): readonly Step[] {
   const { restoredFrom, storageWitness } = status
   const others = otherDevices(status)
   const devices = namesOf(others)
-  const open: Step = { type: "open", devices }
+  const open: Step = { type: "open", devices: namesOf(absentDevices(status)) }
   // Through a storage witness, the other device refreshes without its user knowing.
   const refreshesAlone = storageWitness !== undefined && others.some(isFull)
   if (restoredFrom !== undefined && !refreshesAlone) {
@@ -346,8 +364,6 @@ function isSoleVoterRestored({ members }: AdviceStatus): boolean {
 }
 
 /** The devices that may have the newer token. Opening one that is connected would not help. */
-function absentHolders({ members, suspects }: AdviceStatus): readonly string[] {
-  return namesOf(
-    members.filter(({ connected, id, self }) => !self && !connected && suspects.includes(id)),
-  )
+function absentHolders(status: AdviceStatus): readonly string[] {
+  return namesOf(absentDevices(status).filter(({ id }) => status.suspects.includes(id)))
 }

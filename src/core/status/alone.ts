@@ -4,9 +4,10 @@
  */
 
 import { isStorageWitness } from "../refresh/state/member-id.ts"
-import { areQuorum, STORAGE_DEVICES_MAX } from "../refresh/votes.ts"
+import { areQuorum, isReachable, STORAGE_DEVICES_MAX } from "../refresh/votes.ts"
 import type { AdviceMember, AdviceStatus, Circumstances, Precaution } from "./advice-types.ts"
 import {
+  absentDevices,
   isFull,
   isRestored,
   isVoter,
@@ -86,6 +87,23 @@ export function storageProblemOf(status: AdviceStatus): string | null {
   if (storageWitness === "ok" || storageWitness === "pending") return null
   // Only a device that may refresh ever uses the storage.
   return members.some((one) => one.self && !isFull(one)) ? null : storageWitness
+}
+
+/** Names the absent devices that would restore the quorum: any one, unless it `needsAll`. */
+export function devicesForQuorum(status: AdviceStatus): {
+  readonly devices: readonly string[]
+  readonly needsAll: boolean
+} {
+  // A device without a vote relies on the storage as the others see it.
+  const hasStorage = isThirdDevice(status) || storageProblemOf(status) === null
+  const isThere = (one: AdviceMember): boolean => (isStorage(one) ? hasStorage : isReachable(one))
+  const sufficeWith = (more: readonly AdviceMember[]): boolean =>
+    areQuorum(status.members, (one) => isThere(one) || more.includes(one))
+  // If the known voters are there already, the votes have moved, and any absent device may help.
+  const enough = absentDevices(status).filter((one) => sufficeWith([one]))
+  const voters = absentDevices(status).filter(isVoter)
+  const needed = voters.filter((_, at) => !sufficeWith(voters.slice(0, at)))
+  return { devices: namesOf(enough.length > 0 ? enough : needed), needsAll: enough.length === 0 }
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   describePageStage,
   describeStage,
   describeStorageFailure,
+  fill,
   reasonOf,
   type StageDescription,
   type StageStatus,
@@ -163,12 +164,13 @@ export function describePageError(error: unknown, own: OwnTexts = {}): StageDesc
     known === null ? (causes.map(errorCodeOrNull).find(Boolean) ?? null) : known.code.toLowerCase()
   const reason = known === null ? foreignReason(causes, cause) : ownReason(known)
   const silent = ERRORS_NOT_SHOWN.has(known?.code ?? causes[0]?.name ?? "") && reason !== "late"
-  const fill = (text: string): string => text.replaceAll("{code}", causeInSentence(cause))
+  const values = { code: causeInSentence(cause), device: texts.anotherDevice }
+  const action = reason === null || silent ? null : texts.actions[reason]
   const banner = {
     silent,
     title: texts.titles[titleOfError(known)],
-    detail: reason === null || silent ? null : fill(texts.details[reason]),
-    action: reason === null || silent ? null : texts.actions[reason],
+    detail: reason === null || silent ? null : fill(texts.details[reason], values),
+    action: action && fill(action, values),
   }
   return { ...banner, text: textOf(banner, texts), actions: [] }
 }

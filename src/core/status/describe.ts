@@ -15,7 +15,8 @@ import {
   standbyWarningOf,
   voteWarningOf,
 } from "./describe-actions.ts"
-import { isChangingVotes, mayGetVote } from "./alone.ts"
+import { devicesForQuorum, isChangingVotes, mayGetVote } from "./alone.ts"
+import { isFull, namesOf, otherDevices } from "./devices.ts"
 import { isBanner, isInTrouble } from "./stage.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
 import {
@@ -25,7 +26,7 @@ import {
   pageTexts,
   stageTexts,
 } from "./texts.ts"
-import { areQuorum, isReachable } from "../refresh/votes.ts"
+import { originalCause } from "../refresh/causes.ts"
 
 export type { StageAction, StageStatus }
 export { standbyWarningOf, voteWarningOf }
@@ -105,7 +106,8 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
 function bannerOnDevice(status: StageStatus, advice: Advice, texts: AllStageTexts): Banner {
   const banner = bannerOf(status, advice, texts)
   if (banner.button !== undefined) return banner
-  const isWaiting = advice.reason === "no_quorum" && banner.action === texts.actions.no_quorum
+  const isWaiting =
+    advice.reason === "no_quorum" && showsAction(status) && advice.steps[0]?.type === "open"
   const withoutVote = advice.precautions.find(({ type }) => type === "stay-near")
   const storageProblem = isBrief(status) ? null : advice.storageProblem
   const usual = advice.precautions.find(({ type }) => type !== "fix-storage" || !isBrief(status))
@@ -115,12 +117,18 @@ function bannerOnDevice(status: StageStatus, advice: Advice, texts: AllStageText
     isUntold && (usual === undefined || usual.type === "grant-scope")
       ? { type: "fix-storage", problem: storageProblem }
       : usual
+  const mayOpen = devicesOf(advice, "open").length > 0
+  const orOpen = mayOpen
+    ? fill(texts.withoutStorage, { device: missingNames(status, texts) })
+    : null
   return {
     ...banner,
     ...(isWaiting && withoutVote && { action: describePrecaution(status, withoutVote, texts) }),
     ...(storageProblem !== null && {
       detail: storageDetail(status, storageProblem, texts),
-      action: showsAction(status) ? storageAction(storageProblem, texts) : null,
+      action: showsAction(status)
+        ? sentences([storageAction(storageProblem, texts), orOpen], texts)
+        : null,
     }),
     ...(first !== undefined && { advice: { ...banner.advice, ...adviceOf(status, first, texts) } }),
   }
@@ -129,27 +137,31 @@ function bannerOnDevice(status: StageStatus, advice: Advice, texts: AllStageText
 /** Joins the detail, which is a fragment, with the sentences that follow it. */
 export function textOf(
   { action, detail }: Pick<Banner, "action" | "detail">,
-  { fullStop }: PageTexts,
+  texts: PageTexts,
   more: string | null = null,
 ): string {
-  const stop = fullStop.trimEnd()
-  const reason = detail && capitalized(detail) + stop
-  return [reason, action, more].filter(Boolean).join(fullStop.slice(stop.length))
+  return sentences([detail && capitalized(detail) + texts.fullStop.trimEnd(), action, more], texts)
+}
+
+function sentences(all: readonly (string | null)[], { fullStop }: PageTexts): string {
+  return all.filter(Boolean).join(fullStop.slice(fullStop.trimEnd().length))
 }
 
 /** Says what the action depends on, or when quorate goes on if there is none. */
 function outlookOf(
-  { nextAttemptAt, since, stage, storageWitness, takeoverAdvised }: AdviceStatus,
+  status: AdviceStatus,
   { steps }: Advice,
   { action, button }: Banner,
   texts: AllStageTexts,
 ): string | null {
+  const { nextAttemptAt, since, stage, storageWitness, takeoverAdvised } = status
   if (takeoverAdvised === true && action !== texts.takeover) return texts.takeover
   if (action === null && nextAttemptAt != null)
     return fill(texts.nextAttempt, { time: timeText(nextAttemptAt, since, "medium") })
   const needsQuorum = steps.some((step) => step.type === "log-in" && step.needsQuorum)
   const needsDevice = needsQuorum && storageWitness === undefined && button === undefined
-  return stage === "relogin" && needsDevice ? texts.loginNeedsQuorum : null
+  if (stage !== "relogin" || !needsDevice) return null
+  return fill(texts.loginNeedsQuorum, { device: missingNames(status, texts) })
 }
 
 /** Describes a precaution for an application, without the button of a standby login. */
@@ -181,7 +193,7 @@ function bannerOf(status: StageStatus, advice: Advice, texts: PageTexts): Banner
   const detail = isBrief(status) ? null : detailOf(status, advice, texts)
   if (status.standby === "needed" && advisesStandbyLogin(advice).now) {
     const holders = devicesOf(advice, "open-holder")
-    const names = holders.length > 0 ? holders.join(texts.or) : devicesForQuorum(status, texts)
+    const names = holders.length > 0 ? holders.join(texts.or) : missingNames(status, texts)
     return {
       silent: false,
       title: fill(texts.titles.standby, { device: names }),
@@ -229,7 +241,8 @@ function titleOf(status: StageStatus, advice: Advice): keyof AllStageTexts["titl
 function detailOf(status: StageStatus, advice: Advice, texts: PageTexts): string | null {
   const { reason } = advice
   const why = status.copied === true && (reason ?? "removed") === "removed" ? "copied" : reason
-  return why === null ? null : fill(texts.details[why], placeholdersOf(status, advice, texts))
+  const text = failedElsewhere(status) ? texts.failedElsewhere : why && texts.details[why]
+  return text && fill(text, placeholdersOf(status, advice, texts))
 }
 
 /** A banner has room for one step. */
@@ -240,7 +253,8 @@ function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string
   if (status.takeoverAdvised === true && !hasSaferStep) return texts.takeover
   if (first?.type === "take-over-unused") return texts.restoredAlone
   const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0
-  const usual = reason === null ? null : texts.actions[reason]
+  const own = reason && texts.actions[reason]
+  const usual = own && failedElsewhere(status) ? texts.onDevice + own : own
   const text = first?.type === "open-holder" ? texts.open : isElsewhere ? texts.elsewhere : usual
   return text === null ? null : fill(text, placeholdersOf(status, advice, texts))
 }
@@ -313,40 +327,44 @@ export function describePrecaution(
 type Placeholders = Readonly<Record<string, string>>
 
 /** Other people chose the names of devices, so they are made safe for terminals and logs. */
-function fill(text: string, values: Placeholders): string {
+export function fill(text: string, values: Placeholders): string {
   return text.replaceAll(/\{(\w+)\}/g, (whole, name: string) => sanitizeLine(values[name] ?? whole))
 }
 
 function placeholdersOf(status: StageStatus, advice: Advice, texts: PageTexts): Placeholders {
-  const { cause, members, outdated = [] } = status
+  return { device: namesIn(status, advice, texts), code: causeInSentence(status.cause) }
+}
+
+/** Names the devices that the reason is about. */
+function namesIn(status: StageStatus, advice: Advice, texts: PageTexts): string {
+  const { members, outdated = [] } = status
+  if (advice.reason === "outdated_member")
+    return namesOf(members.filter(({ id }) => outdated.includes(id))).join(texts.or)
   const holders = devicesOf(advice, "open-holder")
-  const devices =
-    advice.reason === "outdated_member"
-      ? namesOf(members.filter(({ id }) => outdated.includes(id)))
-      : holders.length > 0
-        ? holders
-        : devicesOf(advice, "log-in")
-  return { device: devices.join(texts.or), code: causeInSentence(cause) }
+  if (holders.length > 0) return holders.join(texts.or)
+  if (advice.reason === "no_quorum") return missingNames(status, texts)
+  const names = failedElsewhere(status) ? failedNames(status) : devicesOf(advice, "log-in")
+  return names.join(texts.or) || texts.anotherDevice
 }
 
-function devicesOf({ steps }: Advice, type: "log-in" | "open-holder"): readonly string[] {
+function failedElsewhere({ cause }: StageStatus): boolean {
+  return cause !== null && cause !== originalCause(cause)
+}
+
+/** A status names the device of a failure only while its refresh is in doubt. */
+function failedNames(status: AdviceStatus): readonly string[] {
+  const { inDoubtSince, suspects } = status
+  const others = otherDevices(status).filter(isFull)
+  return namesOf(others.filter(({ id }) => inDoubtSince == null || suspects.includes(id)))
+}
+
+function missingNames(status: StageStatus, texts: PageTexts): string {
+  const { devices, needsAll } = devicesForQuorum(status)
+  return devices.join(needsAll ? texts.and : texts.or) || texts.anotherDevice
+}
+
+function devicesOf({ steps }: Advice, type: "log-in" | "open" | "open-holder"): readonly string[] {
   return steps.flatMap((step) => (step.type === type ? step.devices : []))
-}
-
-/** Names the voters that would restore the quorum: any one of them, or as many as are missing. */
-function devicesForQuorum({ members }: StageStatus, texts: PageTexts): string {
-  const sufficeWith = (more: StageStatus["members"]): boolean =>
-    areQuorum(members, (one) => isReachable(one) || more.includes(one))
-  // A device that sleeps may still look connected.
-  if (sufficeWith([])) return namesOf(members.filter(({ self }) => !self)).join(texts.or)
-  const away = members.filter((one) => one.role !== "learner" && !isReachable(one))
-  const enough = away.filter((one) => sufficeWith([one]))
-  if (enough.length > 0) return namesOf(enough).join(texts.or)
-  return namesOf(away.filter((_, at) => !sufficeWith(away.slice(0, at)))).join(texts.and)
-}
-
-function namesOf(members: StageStatus["members"]): readonly string[] {
-  return members.map(({ name }) => name)
 }
 
 function capitalized(text: string): string {
@@ -371,7 +389,7 @@ function timeText(atMs = 0, sinceMs = -Infinity, timeStyle: "short" | "medium" =
  * line are replaced. For a rejection, only the server's own code is shown.
  */
 export function causeInSentence(cause: string | null): string {
-  return (cause ?? "")
+  return originalCause(cause ?? "")
     .replace(/^refused_[a-z]+_/, "")
     .replaceAll(/[^\w .:-]/g, "?")
     .slice(0, 64)

@@ -30,6 +30,11 @@ export function otherDevices<M extends Listed>(status: {
   return status.members.filter(({ id, self }) => !self && !isStorageWitness(id))
 }
 
+/** Returns the other devices that can't be reached. Only these are worth opening. */
+export function absentDevices(status: Pick<AdviceStatus, "members">): readonly AdviceMember[] {
+  return otherDevices(status).filter(({ connected }) => !connected)
+}
+
 export const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
 export const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
 export const namesOf = (members: readonly AdviceMember[]): readonly string[] =>

@@ -141,7 +141,7 @@ export const EN = {
     removed: "Invite it again from another device.",
     restored: "If this login has another device, open it, so that the two connect once.",
     false_state: "Find out which program it runs, or remove it.",
-    no_quorum: "Open another device of this login, or check the network.",
+    no_quorum: "Open {device}, or check the network.",
     outdated_member: "Update quorate on {device}.",
     outdated: "Update quorate, then restart this application.",
     no_full_member: "Open a device that may refresh.",
@@ -217,6 +217,9 @@ export const EN = {
     defect: "Restart this application.",
   },
   open: "Open {device}.",
+  anotherDevice: "another device of this login",
+  failedElsewhere: "the last attempt failed on {device}, because of its network or proxy ({code})",
+  onDevice: "On {device}: ",
   restoredAlone:
     "If the login wasn't used after these files were copied, take over the refresh. Otherwise log in again.",
   elsewhere: "Log in on {device}.",
@@ -264,6 +267,7 @@ export const EN_SETUP = {
   storageProblems: STORAGE_EN as StorageTexts,
   storageDetail: "this device can't use the storage witness: {cause}",
   storageAction: "{fix}.",
+  withoutStorage: "To continue without the storage, open {device}.",
   labels: {
     login: "Log in",
     "standby-login": "Log in on this device",
@@ -289,5 +293,5 @@ export const EN_SETUP = {
   votePending:
     "This device gets its vote when it next meets a device that votes. Have both on at the same time; you needn't ask again.",
   nextAttempt: "The next attempt is at {time}.",
-  loginNeedsQuorum: "Another of your devices has to be on for that.",
+  loginNeedsQuorum: "For that, open {device}.",
 }

@@ -126,7 +126,7 @@ export const ZH_HANS: typeof EN = {
     removed: "请在另一台设备上重新邀请它。",
     restored: "如果此登录还有其他设备，请将其打开，让两者连接一次。",
     false_state: "请检查该设备运行的程序，或将其移除。",
-    no_quorum: "请打开使用此登录的另一台设备，或检查网络。",
+    no_quorum: "请打开 {device}，或检查网络。",
     outdated_member: "请在 {device} 上更新 quorate。",
     outdated: "请更新 quorate，然后重新启动此应用。",
     no_full_member: "请打开一台有权刷新的设备。",
@@ -195,6 +195,9 @@ export const ZH_HANS: typeof EN = {
     defect: "请重新启动此应用。",
   },
   open: "请打开 {device}。",
+  anotherDevice: "使用此登录的另一台设备",
+  failedElsewhere: "上一次尝试在 {device} 上因其网络或代理而失败（{code}）",
+  onDevice: "在 {device} 上：",
   restoredAlone: "如果复制这些文件之后没有再使用过此登录，请接管刷新。否则请重新登录。",
   elsewhere: "请在 {device} 上登录。",
   takeover:
@@ -233,6 +236,7 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
   storageProblems: STORAGE_ZH,
   storageDetail: "此设备无法使用存储见证节点：{cause}",
   storageAction: "{fix}。",
+  withoutStorage: "要在没有存储的情况下继续，请打开 {device}。",
   labels: {
     vote: "让此设备投票",
     login: "登录",
@@ -257,5 +261,5 @@ export const ZH_HANS_SETUP: typeof EN_SETUP = {
   votingDevice: "有投票权的设备",
   votePending: "此设备将在下次连接有投票权的设备时获得投票权。请让两者同时开机，无需再次申请。",
   nextAttempt: "将于 {time} 再次尝试。",
-  loginNeedsQuorum: "登录时需要另一台设备处于开机状态。",
+  loginNeedsQuorum: "登录前请先打开 {device}。",
 }

@@ -32,6 +32,14 @@ export interface StageTexts {
   readonly open: string
   /** Replaces the action if the user can only log in on another device. */
   readonly elsewhere: string
+  /** Stands for `{device}` if no name is known. */
+  readonly anotherDevice?: string
+  /** Replaces the detail if the failure is local to another device. */
+  readonly failedElsewhere?: string
+  /** Precedes the action for such a failure. */
+  readonly onDevice?: string
+  /** Follows `storageAction` if absent devices would restore the quorum. */
+  readonly withoutStorage?: string
   /** Replaces the action if the files of the only device were restored or copied. */
   readonly restoredAlone?: string
   /** Replaces the action if the status has `takeoverAdvised`. It must state the risk. */

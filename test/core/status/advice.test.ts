@@ -179,3 +179,30 @@ test("an eighth device is told to remove another, and is offered only a standby 
   expect(advice?.text).toContain("remove one of them")
   expect(advice?.actions).toMatchObject([{ type: "standby-login" }])
 })
+
+test.each([
+  ["laptop desk studio? storage?", "studio"],
+  ["laptop desk? studio? storage?", "desk and studio"],
+  // The storage can be read, but not written.
+  ["laptop desk? studio? storage", "desk and studio"],
+])("an outage of the storage of %s names the missing devices: %s", (list, names) => {
+  const { action } = describeStage({ ...READY, members: [], ...OUTAGE, ...members(list, 2) })
+
+  expect(action).toBe(
+    `Check the network and the URL. To continue without the storage, open ${names}.`,
+  )
+})
+
+test.each<[Changes, string]>([
+  [members("laptop desk *tv storage"), "desk"],
+  [members("laptop desk studio"), "desk or studio"],
+  [{ ...members("laptop desk studio"), inDoubtSince: 1, suspects: ["studio"] }, "studio"],
+  [{}, "another device of this login"],
+])("another device's failure is attributed to it (%#)", (changes, names) => {
+  const failed = { stage: "connecting", cause: "http_511_elsewhere" } as const
+
+  expect(describeStage({ ...READY, members: [], ...failed, ...changes })).toMatchObject({
+    detail: `the last attempt failed on ${names}, because of its network or proxy (http_511)`,
+    action: `On ${names}: Check whether this network requires you to sign in.`,
+  })
+})

@@ -20,7 +20,9 @@ test.each([
   ["*laptop desk? phone? studio?", "desk and phone"],
   ["laptop desk phone? studio? server?", "phone or studio or server"],
   // The only voter sleeps, and its connection still looks open.
-  ["*laptop desk", "desk"],
+  ["*laptop desk", "another device of this login"],
+  // The last device to quit has taken the only vote, which this one doesn't know.
+  ["laptop desk studio?", "studio"],
 ])("the last stage of %s names the devices that restore the quorum: %s", (devices, names) => {
   // A star marks a learner, and a question mark an unreachable device.
   const members = devices.split(" ").map((device, at) => ({
@@ -33,6 +35,9 @@ test.each([
   const status = { ...laptopStatus("connecting", "no_quorum"), members, standby: "needed" }
 
   expect(describeStage(status).title).toBe(`Log in on this device to continue, or open ${names}`)
+  expect(describeStage({ ...status, standby: undefined }).action).toBe(
+    `Open ${names}, or check the network.`,
+  )
 })
 
 describe("the texts of a stage", () => {
@@ -113,7 +118,7 @@ describe("the texts of a stage", () => {
   })
 
   test("the status suggests no device where opening one does not help", () => {
-    expect(describeStage(laptopStatus("connecting", "no_quorum", ["desk"])).action).not.toMatch(
+    expect(describeStage(laptopStatus("connecting", "ECONNREFUSED", ["desk"])).action).not.toMatch(
       /desk/,
     )
   })
