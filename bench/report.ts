@@ -1,13 +1,7 @@
 /** Prints the measurements of refreshes between devices. */
 
 import type { Round } from "./refresh.ts"
-import { besideBare, goal, head, type Line, medianOf, print, row, short } from "./table.ts"
-
-/**
- * The goal: at a server that answers at once, a refresh of three members takes at most so many
- * times as long as a request without a cluster.
- */
-const MOST = 4
+import { besideBare, head, type Line, medianOf, print, printRatio, row, short } from "./table.ts"
 
 export function report(rounds: readonly Round[]): readonly Line[] {
   const of = (pick: (round: Round) => number): readonly number[] => rounds.map(pick)
@@ -56,7 +50,7 @@ export function report(rounds: readonly Round[]): readonly Line[] {
   }
   const total = medianOf(of((one) => one.total))
   const bare = medianOf(of((one) => one.bare))
-  goal("all three, compared with a bare request", total / bare, MOST)
+  printRatio("all three, compared with a bare request", total / bare)
   return [
     {
       measured: "From the demand until all three members have the token",

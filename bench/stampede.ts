@@ -19,17 +19,10 @@ import { PolledLock } from "./rivals/polled-lock.ts"
 import { RedisLock } from "./rivals/redis-lock.ts"
 import { RIVAL_NAMES, type RivalPlace } from "./rivals/rival.ts"
 import type { ServedRefresh } from "./authority.ts"
-import { goal, type Line, medianOf, print, short } from "./table.ts"
+import { type Line, medianOf, print, printRatio, short } from "./table.ts"
 
-/**
- * The numbers of processes, each with its goal: how many times as long as one process alone they
- * may take.
- */
-const CROWDS = [
-  [2, 1.25],
-  [8, 1.25],
-  [32, 1.4],
-] as const
+/** The numbers of processes. */
+const CROWDS = [2, 8, 32]
 /**
  * How long the server takes. Other people's measurements, with which this one is compared, have the
  * same time.
@@ -80,8 +73,8 @@ export async function stampedes(rounds: number, only: number | null): Promise<re
   if (redis === null) print("  (without Redis: there is no redis-server)")
   const lines: Line[] = []
   try {
-    for (const [size, most] of CROWDS.filter(([one]) => only === null || one === only)) {
-      lines.push(show(size, most, await stampede(size, rounds, redis)))
+    for (const size of CROWDS.filter((one) => only === null || one === only)) {
+      lines.push(show(size, await stampede(size, rounds, redis)))
     }
     return lines
   } finally {
@@ -89,7 +82,7 @@ export async function stampedes(rounds: number, only: number | null): Promise<re
   }
 }
 
-function show(size: number, most: number, measured: ReadonlyMap<Way, readonly Round[]>): Line {
+function show(size: number, measured: ReadonlyMap<Way, readonly Round[]>): Line {
   const totalOf = (way: Way): number =>
     medianOf((measured.get(way) ?? []).map(({ total }) => total))
   const parts = ["request", "server", "first", "last", "sum", "ratio"]
@@ -101,7 +94,7 @@ function show(size: number, most: number, measured: ReadonlyMap<Way, readonly Ro
     const ratio = (of("total") / totalOf("alone")).toFixed(2).padStart(8)
     print(`  ${NAMES[way].padEnd(42)}${cells}${ratio}`)
   }
-  const ratio = goal(`  quorate at ${size}`, totalOf("quorate") / totalOf("alone"), most)
+  const ratio = printRatio(`  quorate at ${size}`, totalOf("quorate") / totalOf("alone"))
   const others = [...measured.keys()].filter((way) => way !== "quorate" && way !== "host")
   return {
     measured: `${size} processes`,

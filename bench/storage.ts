@@ -16,10 +16,9 @@ import { LINES_MAX } from "../src/core/refresh/state/audit-log.ts"
 import type * as Library from "../src/index.ts"
 import { Authority } from "./authority.ts"
 import { buildPackage, PACKAGE } from "./package.ts"
-import { goal, type Line, medianOf, print, short } from "./table.ts"
+import { type Line, medianOf, print, printRatio, short } from "./table.ts"
 
 const ROUND_TRIP_MS = 50
-const GOAL = { time: 1.25, kB: 17 }
 /** The object grows until the audit log is full. Its older lines are fewer than `LINES_MAX`. */
 const WARM_UPS = 1.5 * LINES_MAX
 
@@ -108,10 +107,8 @@ async function measure(
   const [ms = 0, bareMs = 0, kB = 0] = (["ms", "bareMs", "kB"] as const).map((column) =>
     medianOf(rows.map((row) => row[column])),
   )
-  const times = goal("the first token, by a bare ls-remote and push", ms / bareMs, GOAL.time)
-  print(
-    `  ${short(kB)} kB a refresh, ${kB <= GOAL.kB ? "within" : "MISSES"} the goal of ${GOAL.kB}`,
-  )
+  const times = printRatio("the first token, by a bare ls-remote and push", ms / bareMs)
+  print(`  ${short(kB)} kB a refresh`)
   return [
     {
       measured: "From the first request until the caller has a new token",

@@ -50,10 +50,10 @@ export function short(value: number): string {
   })
 }
 
-/** Prints a ratio, and whether it reaches its goal. @returns the ratio for the table. */
-export function goal(name: string, ratio: number, most: number): string {
+/** Prints a ratio. @returns the ratio for the table. */
+export function printRatio(name: string, ratio: number): string {
   const times = `${ratio.toFixed(2)}×`
-  print(`  ${name}: ${times}, ${ratio <= most ? "within" : "MISSES"} the goal of ${most}`)
+  print(`  ${name}: ${times}`)
   return times
 }
 

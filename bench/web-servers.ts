@@ -14,14 +14,13 @@ import { text } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { redisServer } from "../cluster/stores/redis-server.ts"
-import { goal, type Line, print, short } from "./table.ts"
+import { type Line, print, printRatio, short } from "./table.ts"
 import type { Usage } from "./web-instance.ts"
 
 const INSTANCES = 4
 const CONCURRENT_USERS = 32
 const BATCHES = 10
 const SERVER_MS = 20
-const GOAL = 1.5
 const RIVAL = "Redis lock with a cache"
 
 interface Instance {
@@ -106,7 +105,7 @@ export async function webServers(users: number): Promise<readonly Line[]> {
     const perUser = (index: 0 | 1): number => (after[index].cpuMs - before[index].cpuMs) / users
     const grown = (index: 0 | 1): string =>
       `${((after[index].heapBytes - before[index].heapBytes) / 1e6).toFixed(1)} MB`
-    const ratio = goal("processor time, compared with the lock", perUser(0) / perUser(1), GOAL)
+    const ratio = printRatio("processor time, compared with the lock", perUser(0) / perUser(1))
     return [
       {
         measured: `Processor time per user, ${short(users)} users on four instances`,
