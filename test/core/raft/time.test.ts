@@ -239,3 +239,13 @@ test("a Raft node that is woken too early does nothing", () => {
   expect(effects.flatMap(({ send }) => send)).toEqual([])
   expect([leader.status.role, follower.status.role]).toEqual(["leader", "follower"])
 })
+
+test("a status is computed once within a millisecond, and again after each step", () => {
+  const bench = new Bench({ config: "a" })
+  const first = bench.status
+
+  bench.now += 0.25
+  expect(bench.status).toBe(first)
+  bench.step({ type: "wake" })
+  expect([first.role, bench.status.role]).toEqual(["follower", "leader"])
+})
