@@ -25,6 +25,7 @@ const PROGRAM_MS_MAX = 60_000
 /** The figures that the program prints, with the titles of their rows. */
 const FIGURES = {
   token: "From `import` to a stored token",
+  early: "The same with `waitForMember: false`",
   stall: "The longest stall, until the devices are connected",
   connected: "From `import` until the devices are connected",
   threads: "The same, in all threads",
@@ -52,6 +53,9 @@ export async function openings(rounds: number, beside: Package | null): Promise<
     quorate("token", "--force", "--profile", second)
     for (let round = 0; round < rounds; round += 1) {
       for (const [column, library] of libraries) await measure(column, "start", library, second)
+      // An older release rejects the option.
+      for (const [column, library] of libraries)
+        if (column.split(",")[0] === PACKAGE.name) await measure(column, "early", library, second)
       await measure(MSAL, "msal", ...msal)
     }
     for (let round = 0; round < rounds; round += 1) {

@@ -7,7 +7,7 @@
 
 import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import { QuorateError, sessionClosed } from "../../core/base/errors.ts"
-import { isSameTarget, type TokenTarget } from "../../core/oauth/targets.ts"
+import { isSameTarget, keyOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { recoveryCount } from "../../core/refresh/state/member-id.ts"
 import { isOlder, type Demand } from "../../core/refresh/types.ts"
@@ -66,6 +66,8 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
   #trouble = "host_lost"
   /** The latest request for each target. */
   #demands: readonly PastDemand[] = []
+  /** The targets whose tokens callers have taken while there was no primary process. */
+  readonly #uses = new Map<string, TokenTarget | undefined>()
   #closed = false
 
   /**
@@ -101,6 +103,8 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
         this.clock.nowMs() - demand.atMs < FORGET_DEMAND_MS && isStillNeeded(demand, token),
     )
     for (const { atMs: _, ...demand } of this.#demands) coordinator.demand(demand)
+    for (const target of this.#uses.values()) coordinator.used(target)
+    this.#uses.clear()
     for (const waiter of this.#waiters) waiter.settle(coordinator)
   }
 
@@ -134,10 +138,11 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
 
   /** Uses the token that an earlier primary process saved on the disk, until there is a primary. */
   useSavedToken(token: PersistedToken | null): void {
-    if (token === null || this.#current !== null) return
+    if (this.#current !== null) return
+    this.#token = this.#announced = token
+    if (token === null) return
     const { epoch, expiresAtMs, generation, recoveries = 0 } = token
     this.#recoveries = recoveries
-    this.#token = token
     this.#status = { ...this.#status, stage: "ready", epoch, expiresAt: expiresAtMs, generation }
   }
 
@@ -154,7 +159,8 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
   }
 
   used(target?: TokenTarget): void {
-    this.#current?.used(target)
+    if (this.#current === null) this.#uses.set(keyOfTarget(target ?? {}), target)
+    else this.#current.used(target)
   }
 
   hurry(): void {
@@ -245,7 +251,9 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
   #isBehind(current: Coordinator, status?: ClusterStatus): boolean {
     if (!this.#mayBeBehind) return false
     const now = status ?? current.status()
-    this.#mayBeBehind = recoveryCount(now.members) <= this.#recoveries && isOlder(now, this.#status)
+    // A logout without a quorum, and a removal, end the token without a newer version.
+    const hasEnded = (now.loggedOutEpoch ?? -1) >= this.#status.epoch || now.cause === "removed"
+    this.#mayBeBehind = !hasEnded && recoveryCount(now.members) <= this.#recoveries && isOlder(now, this.#status)
     return this.#mayBeBehind
   }
 

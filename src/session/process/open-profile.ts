@@ -11,7 +11,7 @@
 import { isDeepStrictEqual } from "node:util"
 
 import { awaitLazyImport } from "../../core/base/late.ts"
-import { tryOrNull } from "../../core/base/errors.ts"
+import { isQuorateError, tryOrNull } from "../../core/base/errors.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
 import type { KnownProvider } from "../../core/oauth/provider.ts"
 import { isCommandProcess } from "../../io/http/proxy.ts"
@@ -37,6 +37,7 @@ import {
 } from "../check-options.ts"
 import { raceWithAbort, keepAliveDuring } from "../keep-alive.ts"
 import {
+  cachedToken,
   rebaseTokenExpiry,
   isOfThisBoot,
   type PersistedToken,
@@ -55,12 +56,15 @@ import {
 import { assertKnownClient } from "../profile/known-client.ts"
 import { effectiveReplayPolicy } from "../login/replay-policy.ts"
 import { assembleSession, type StandbyStoreFactory } from "../assemble.ts"
+import { StandbyFiles } from "../standby/files.ts"
+import { tokenFits } from "../tokens/token-match.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../devices/device-types.ts"
 import type * as InvitePart from "../invite/invite.ts"
 import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
 import type { CommitterMember, CommitterRole } from "./committer-life.ts"
+import { DeferredStart } from "./deferred-start.ts"
 import { loadNetworkCode } from "./load-network.ts"
 import { loadPrimaryCode } from "./load-primary.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
@@ -134,11 +138,14 @@ async function open(
   // Read the key before this process can become the primary process. The user may take minutes to
   // type a password, and a primary that doesn't respond blocks all other processes.
   if (key === null && keyLocation(directory) !== null) await keepAliveDuring(keyOf(false))
-  await keepAliveDuring(election.take())
+  const isEarly = options.waitForMember === false && mayOpenEarly(options, directory, key)
+  const start = isEarly ? new DeferredStart(() => takeOrGiveUp(election)) : undefined
+  if (!isEarly) await keepAliveDuring(election.take())
   try {
     const sealed = await keepAliveDuring(keyOf(false))
     const record = recordOf(directory, sealed)
     if (election.role === null) shared.useSavedToken(tokenWithoutPrimary(directory, sealed))
+    if (isEarly) shared.explain("starting")
     restorePolicyForOldReleases(shared, record.provider)
     logTaken(log, record.provider)
     const application = await applicationOf(options, record, directory, sealed)
@@ -152,6 +159,7 @@ async function open(
       hasNetwork: hasNetworkFor,
       clock: systemClock,
       origins,
+      start,
       witnessKeys: options.cluster?.witnessKeys,
       explainsAtOnce: isShortLived,
       provider: record.provider,
@@ -171,9 +179,33 @@ async function open(
         for (const invitation of invitations) void invitation.withdraw()
       },
     })
+    start?.attach(session, systemClock)
     return session
   } catch (error) {
     await shared.close()
+    throw error
+  }
+}
+
+/**
+ * True if `quorate token` would print the stored token. The member also has to run first if the
+ * application has new settings, or if a standby login may be the one to serve.
+ */
+function mayOpenEarly(options: SessionOptions, directory: ProfileDirectory, key: AtRestCipher | null): boolean {
+  if (key === null || !hasRecord(directory)) return false
+  const token = cachedToken({ key, token: keptToken(directory, key) })
+  if (token === null || !tokenFits(token.accessToken, token.leftMs, {})) return false
+  if (new StandbyFiles(directory.path, key).readBinding() !== null) return false
+  return options.provider === undefined || savedProvider(options, recordOf(directory, key)) !== null
+}
+
+/** Without a primary process the session would never hear of a logout, so it drops its token. */
+async function takeOrGiveUp(election: PrimaryElection): Promise<void> {
+  try {
+    await election.take()
+  } catch (error) {
+    election.coordinator.useSavedToken(null)
+    election.coordinator.explain(isQuorateError(error) ? error.code.toLowerCase() : "internal")
     throw error
   }
 }
@@ -306,9 +338,8 @@ async function applicationOf(
   key: AtRestCipher,
 ): Promise<KnownProvider | undefined> {
   if (options.provider === undefined) return undefined
-  const wanted = tryOrNull(() => parseProviderOptions(options))
-  const saved = [record.provider, ...(record.applications ?? [])]
-  if (wanted !== null && saved.some((one) => isDeepStrictEqual(one, wanted))) return wanted
+  const saved = savedProvider(options, record)
+  if (saved !== null) return saved
   const { parseSessionOptions } = await awaitLazyImport(import("../../io/wire/options/session.ts"))
   const { provider } = parseSessionOptions({ profile: ".", provider: options.provider })
   if (provider !== null) await assertKnownClient(provider, record, directory, key)
@@ -327,6 +358,13 @@ function recoveryOf(
     attemptWithOwnSettings(shared, application),
   ]
   return (cause) => ways.some((mayHelp) => mayHelp(cause))
+}
+
+/** Returns the provider that the options name, or null if the profile hasn't saved it. */
+function savedProvider(options: SessionOptions, record: ProfileRecord): KnownProvider | null {
+  const wanted = tryOrNull(() => parseProviderOptions(options))
+  const saved = [record.provider, ...(record.applications ?? [])]
+  return saved.some((one) => isDeepStrictEqual(one, wanted)) ? wanted : null
 }
 
 /** Reads the profile's settings. The primary process may be running meanwhile. */

@@ -1,7 +1,7 @@
 // What callers and listeners of a session notice when another process becomes the primary process
 // of their profile.
 
-import { expect, test } from "vitest"
+import { expect, test, vi } from "vitest"
 
 import type { ProviderSettings } from "../../../src/core/oauth/types.ts"
 import { statusNow } from "../../../src/member/remote/ipc-client.ts"
@@ -357,4 +357,30 @@ test("the IPC client of a witness, which has no token, reports the status of its
   const status = { ...SETTLED, members, cause: "no_quorum" }
 
   expect(statusNow({ status, token: null }, clock, null)).toEqual(status)
+})
+
+test.each([{ loggedOutEpoch: 1 }, { cause: "removed" }])(
+  "a saved token ends with %j, even if the primary process is behind it",
+  (end) => {
+    const { failover, nowMs } = setting()
+    const behind = member()
+    const status = vi.spyOn(behind, "status").mockReturnValue({ ...SETTLED, epoch: 1, generation: 4 })
+    failover.useSavedToken(tokenOf(5, nowMs + 60_000))
+    failover.connect(behind)
+    expect(failover.token()?.generation).toBe(5)
+
+    status.mockReturnValue({ ...behind.status(), ...end })
+
+    expect(failover.token()).toBeNull()
+  },
+)
+
+test("the next primary process learns which tokens were used before it", () => {
+  const [{ failover }, next] = [setting(), member()]
+  const used = vi.spyOn(next, "used")
+  for (const target of [undefined, { scope: "mail" }, undefined]) failover.used(target)
+
+  failover.connect(next)
+
+  expect(used.mock.calls).toEqual([[undefined], [{ scope: "mail" }]])
 })
