@@ -253,7 +253,8 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     const now = status ?? current.status()
     // A logout without a quorum, and a removal, end the token without a newer version.
     const hasEnded = (now.loggedOutEpoch ?? -1) >= this.#status.epoch || now.cause === "removed"
-    this.#mayBeBehind = !hasEnded && recoveryCount(now.members) <= this.#recoveries && isOlder(now, this.#status)
+    this.#mayBeBehind =
+      !hasEnded && recoveryCount(now.members) <= this.#recoveries && isOlder(now, this.#status)
     return this.#mayBeBehind
   }
 

@@ -191,7 +191,11 @@ async function open(
  * True if `quorate token` would print the stored token. The member also has to run first if the
  * application has new settings, or if a standby login may be the one to serve.
  */
-function mayOpenEarly(options: SessionOptions, directory: ProfileDirectory, key: AtRestCipher | null): boolean {
+function mayOpenEarly(
+  options: SessionOptions,
+  directory: ProfileDirectory,
+  key: AtRestCipher | null,
+): boolean {
   if (key === null || !hasRecord(directory)) return false
   const token = cachedToken({ key, token: keptToken(directory, key) })
   if (token === null || !tokenFits(token.accessToken, token.leftMs, {})) return false

@@ -70,7 +70,10 @@ test("a session that closes at once starts no member, and a later close frees th
   await second.close()
   await early({ waitForMember: true })
 
-  expect(take.mock.contexts.map((one) => (one as PrimaryElection).role)).toEqual(["primary", "primary"])
+  expect(take.mock.contexts.map((one) => (one as PrimaryElection).role)).toEqual([
+    "primary",
+    "primary",
+  ])
 })
 
 test("after a failed start, each call throws its error", async () => {
@@ -90,7 +93,9 @@ test("the member starts first after a change of the provider, a boot or the toke
     return members.length
   }
 
-  await expect(early({ provider: { ...provider, clientId: "other" } })).rejects.toMatchObject({ code: "PROVIDER_MISMATCH" })
+  await expect(early({ provider: { ...provider, clientId: "other" } })).rejects.toMatchObject({
+    code: "PROVIDER_MISMATCH",
+  })
   expect(await membersAtOnce({ provider: { ...provider, scope: "mail" } })).toBe(1)
   vi.spyOn(systemClock, "bootId").mockReturnValue("next")
   expect(await membersAtOnce()).toBe(1)

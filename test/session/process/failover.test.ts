@@ -364,7 +364,9 @@ test.each([{ loggedOutEpoch: 1 }, { cause: "removed" }])(
   (end) => {
     const { failover, nowMs } = setting()
     const behind = member()
-    const status = vi.spyOn(behind, "status").mockReturnValue({ ...SETTLED, epoch: 1, generation: 4 })
+    const status = vi
+      .spyOn(behind, "status")
+      .mockReturnValue({ ...SETTLED, epoch: 1, generation: 4 })
     failover.useSavedToken(tokenOf(5, nowMs + 60_000))
     failover.connect(behind)
     expect(failover.token()?.generation).toBe(5)
