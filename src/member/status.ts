@@ -88,6 +88,9 @@ export interface LoginView {
   readonly at: ClockReadings
   /** See `nextResendMs`. */
   readonly holderResends: boolean | undefined
+  readonly lastResort: LastResort
+  /** True for this member, and for each one that is connected. */
+  readonly isThere: (id: MemberId) => boolean
 }
 
 /**
@@ -133,23 +136,13 @@ export function loginStatus(
 /**
  * When the refresh token of an in-doubt refresh is sent again, on the monotonic clock. Null if only
  * the user may decide that.
- *
- * @param isThere says whether a member is connected.
  */
-export function inDoubtResendAtMs(
-  { at, holderResends, planner }: LoginView,
-  isThere: (id: MemberId) => boolean,
-  lastResort: LastResort,
-): number | null {
+export function inDoubtResendAtMs(view: LoginView): number | null {
+  const { at, holderResends, isThere, lastResort, planner } = view
   // The planner's state has the refresh lock's dates corrected by this member's time. Dates by
   // another clock could say that another request is still possible when it isn't.
-  const fromMs = nextResendMs(
-    planner.stateWithOwnDates(at),
-    isThere,
-    lastResort,
-    at.wall,
-    holderResends,
-  )
+  const state = planner.stateWithOwnDates(at)
+  const fromMs = nextResendMs(state, isThere, lastResort, at.wall, holderResends)
   const usualMs = fromMs === null ? null : at.now + fromMs - at.wall
   const ownMs = planner.resendAt(at)
   if (ownMs === null) return usualMs
@@ -162,17 +155,16 @@ export function inDoubtResendAtMs(
 /** The inputs of the stage that come from the login itself. */
 export function loginStage(
   view: LoginView,
-  isThere: (id: MemberId) => boolean,
-  lastResort: LastResort,
-): Omit<StageInput, "caughtUp" | "quorum" | "reachable" | "state" | "stopped"> {
+): Omit<StageInput, "caughtUp" | "quorum" | "state" | "stopped"> {
   const { at, planner, stateMachine } = view
   const hold = planner.hold(at)
-  const resendAtMs = inDoubtResendAtMs(view, isThere, lastResort)
+  const resendAtMs = inDoubtResendAtMs(view)
   const resendMs = resendAtMs === null ? null : at.wall + resendAtMs - at.now
   const lock = planner.isSending ? null : planner.stateWithOwnDates(at).lock
   return {
     trouble: planner.trouble,
     wallMs: at.wall,
+    reachable: view.isThere,
     needsRefresh: planner.needsRefresh,
     lacksAccessToken: lacksAccessToken(stateMachine.tokens.current),
     heldUntilMs: hold && at.wall + hold.untilMs - at.now,
@@ -280,7 +272,7 @@ export class StatusReport {
   /** Everything that the stage depends on. */
   stageInput(): StageInput {
     const { login, membership, refreshPolicy, replicatedLog, run, self } = this.#options
-    const { fallback, lastResort } = refreshPolicy
+    const { fallback } = refreshPolicy
     const { peers, runner, stateMachine } = this.#options
     const { rejoin, trust } = membership
     const { term } = runner.status
@@ -292,7 +284,7 @@ export class StatusReport {
     const policy = stateMachine.planned().provider?.settings.replayPolicy
     const view = this.#view()
     return {
-      ...loginStage(view, this.#isThere, lastResort),
+      ...loginStage(view),
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withCorrectedIssueDate(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null,
@@ -313,7 +305,6 @@ export class StatusReport {
         refreshesWithoutQuorum(fallback, policy) && !lacksRefreshToken(stateMachine.state, self),
       gotImpossibleState: trust.distrusted.length > 0,
       hasOutdated: peers.incompatible(stateMachine.state).length > 0,
-      reachable: this.#isThere,
     }
   }
 
@@ -326,13 +317,12 @@ export class StatusReport {
 
   /** See `StageView.holderWillResend`. */
   #holderWillResend(view: LoginView): boolean {
-    const { peers, refreshPolicy, self, stateMachine } = this.#options
+    const { peers, self, stateMachine } = this.#options
     const { at, planner } = view
     const holder = stateMachine.state.lock?.holder
     if (holder === self) return planner.isSending || planner.resendAt(at) !== null
     if (holder === undefined || peers.programOf(holder).resends !== true) return false
-    const withQuorum = { ...view, holderResends: true }
-    return inDoubtResendAtMs(withQuorum, this.#isThere, refreshPolicy.lastResort) !== null
+    return inDoubtResendAtMs({ ...view, holderResends: true }) !== null
   }
 
   /** See `StageView.endedOnDisk`. */
@@ -373,17 +363,10 @@ export class StatusReport {
     const resends = holder === self ? lastResort === "resend" : peers.programOf(holder).resends
     // Without a quorum the holder sends nothing, whatever it has said.
     const holderResends = runner.status.quorum ? resends : undefined
-    return {
-      at: login.loginRunner.now(),
-      holderResends,
-      planner,
-      server,
-      stateMachine,
-    }
+    const isThere = (id: MemberId): boolean => id === self || peers.isConnected(id)
+    const at = login.loginRunner.now()
+    return { at, holderResends, isThere, lastResort, planner, server, stateMachine }
   }
-
-  readonly #isThere = (id: MemberId): boolean =>
-    id === this.#options.self || this.#options.peers.isConnected(id)
 
   /**
    * After a start, a member applies the entries after its snapshot only when it has a quorum. But
@@ -419,7 +402,7 @@ export class StatusReport {
    * progress, or if it depends on another member or the user.
    */
   #nextMs(view: LoginView): number | null {
-    const { refreshPolicy, replicatedLog, run, runner, self, stateMachine } = this.#options
+    const { replicatedLog, run, runner, self, stateMachine } = this.#options
     const { planner } = view
     const { needsRefresh, nextWakeAt } = planner
     const wanted = needsRefresh || stateMachine.state.failures > 0
@@ -432,7 +415,7 @@ export class StatusReport {
     // A late time fails the callers, and the entries that are on their way may end the wait.
     if (!replicatedLog.parts.backlog.isEmpty) return view.at.now
     if (lock?.doubt == null) return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
-    const resendMs = inDoubtResendAtMs(view, this.#isThere, refreshPolicy.lastResort)
+    const resendMs = inDoubtResendAtMs(view)
     if (resendMs === null || !replicatedLog.isCaughtUp) return electionMs ?? resendMs
     return Math.max(resendMs, planner.resendAfterMs)
   }

@@ -4,7 +4,7 @@ import type { MemberId } from "../refresh/types.ts"
 import type { Advice, AdviceStatus, Step } from "./advice-types.ts"
 import { devicesThatCanLogIn, reasonOf } from "./advice.ts"
 import { otherDevices } from "./devices.ts"
-import type { Reason } from "./texts.ts"
+import { hasTrait } from "./traits.ts"
 
 /** A button to show. */
 export interface StageAction {
@@ -34,31 +34,12 @@ export interface StageAction {
 
 export type ActionType = StageAction["type"]
 
-/** The refresh token isn't provably dead, but the text for these reasons advises a new login. */
-const LOGIN_MAY_HELP: ReadonlySet<Reason | null> = new Set<Reason>([
-  "second_factor",
-  "unclear_refusal",
-  "refused_here",
-  "request_refused",
-  "proof_needed",
-  "target_refused",
-  "too_large",
-  "wrong_identity",
-])
-
-/** The user can remove these causes outside of quorate, which doesn't notice that at once. */
-const RETRY_MAY_HELP: ReadonlySet<Reason | null> = new Set<Reason>([
-  "unreachable",
-  "proxy_away",
-  "not_prepared",
-  "insecure",
-  "other_host",
-])
-
 /** True if callers have no usable token, and the text advises a login although there is one. */
 export function advisesNewLogin({ cause, members, stage }: AdviceStatus): boolean {
   const mayLogIn = devicesThatCanLogIn(members).length === 0
-  return stage === "connecting" && mayLogIn && LOGIN_MAY_HELP.has(reasonOf(stage, cause ?? ""))
+  return (
+    stage === "connecting" && mayLogIn && hasTrait(reasonOf(stage, cause ?? ""), "login-may-help")
+  )
 }
 
 /** Those that may cost the login come last. */
@@ -78,8 +59,8 @@ export function offeredActions(status: AdviceStatus, advice: Advice): readonly A
   const isAlone = status.members.length > 0 && otherDevices(status).length === 0
   const offered = [
     ...steps.map(({ type }) => ACTION_OF_STEP[type]),
-    RETRY_MAY_HELP.has(reason) && status.inDoubtSince == null && "retry",
-    LOGIN_MAY_HELP.has(reason) && "login",
+    hasTrait(reason, "retry-may-help") && status.inDoubtSince == null && "retry",
+    hasTrait(reason, "login-may-help") && "login",
     isAlone && (reason === "never_logged_in" || reason === "logged_out") && "join",
     reason === "false_state" && status.distrusted !== undefined && "remove",
     status.takeoverAdvised === true && "take-over",

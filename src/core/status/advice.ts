@@ -31,6 +31,7 @@ import { absentDevices, isFull, isVoter, mayRefresh, namesOf, otherDevices } fro
 import { isInTrouble, type Stage } from "./stage.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
+import { hasTrait } from "./traits.ts"
 
 export function advise(status: AdviceStatus, circumstances: Circumstances = {}): Advice {
   const reason = reasonFor(status)
@@ -147,17 +148,12 @@ export function reasonOf(stage: Stage, code: string): Reason {
  * connection doesn't count, because each device repeats that by itself without a log entry.
  */
 export function isLocalFailure(code: string): boolean {
-  return code === "captive_portal" || code === "http_511" || LOCAL.has(reasonOf("connecting", code))
+  return (
+    code === "captive_portal" ||
+    code === "http_511" ||
+    hasTrait(reasonOf("connecting", code), "local")
+  )
 }
-
-const LOCAL: ReadonlySet<Reason> = new Set([
-  "proxy",
-  "proxy_refused",
-  "proxy_invalid",
-  "refused_here",
-  "untrusted",
-  "other_host",
-])
 
 const REASON_OF_REFUSAL: Readonly<Record<RefusalReason, Reason>> = {
   place: "refused_here",
@@ -178,14 +174,6 @@ const REASON_OF_STATUS: Readonly<Record<StatusMeaning, Reason>> = {
   redirected: "redirected",
   misunderstood: "misunderstood",
 }
-
-const NEEDS_LOGIN: ReadonlySet<Reason | null> = new Set([
-  "never_logged_in",
-  "logged_out",
-  "login_ended",
-  "provider_replaced",
-  "second_factor",
-])
 
 function reasonFor(status: AdviceStatus): Reason | null {
   const { cause, stage, standby } = status
@@ -253,7 +241,7 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
   if (reason === "no_quorum") return stepsWithoutQuorum(status)
   if (reason === "restored") return stepsAfterRestore(status)
   if (reason === "removed") return [{ type: "join-again" }]
-  if (REFUSED.has(reason)) return [{ type: "usual-action" }, { type: "retry" }]
+  if (hasTrait(reason, "may-relent")) return [{ type: "usual-action" }, { type: "retry" }]
   if (Object.hasOwn(EN.actions, reason)) return [{ type: "usual-action" }]
   // Nothing is planned, for example because the device has just joined.
   return status.stage === "connecting" && status.nextAttemptAt === null ? [{ type: "retry" }] : []
@@ -263,34 +251,18 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
 function stepsToLogIn(status: AdviceStatus, reason: Reason): readonly Step[] {
   const needsQuorum = loginNeedsQuorum(status, reason)
   const logIn: Step = { type: "log-in", devices: devicesThatCanLogIn(status.members), needsQuorum }
-  if (NEEDS_LOGIN.has(reason) || reason === "login_awaited") return [logIn]
+  if (hasTrait(reason, "needs-login") || reason === "login_awaited") return [logIn]
   // The token still works, but no new one will come by itself.
   const isEnding = status.stopsAt !== undefined && !Object.hasOwn(EN.actions, reason)
-  if (!isEnding && !WAITS_FOR_HOLDER.has(reason)) return []
+  if (!isEnding && !hasTrait(reason, "awaits-holder")) return []
   const devices = absentHolders(status)
   return devices.length === 0 ? [logIn] : [{ type: "open-holder", devices }, logIn]
 }
 
 /** A login needs a quorum, like a refresh. */
 function loginNeedsQuorum({ quorum }: AdviceStatus, reason: Reason | null): boolean {
-  return quorum === false && NEEDS_LOGIN.has(reason)
+  return quorum === false && hasTrait(reason, "needs-login")
 }
-
-const WAITS_FOR_HOLDER: ReadonlySet<Reason> = new Set([
-  "stuck",
-  "in_doubt",
-  "spent_elsewhere",
-  "holder_away",
-])
-
-/** The server rejects the client or the request. It may accept them the next time. */
-const REFUSED: ReadonlySet<Reason> = new Set([
-  "client_refused",
-  "grant_refused",
-  "request_refused",
-  "unclear_refusal",
-  "refused_here",
-])
 
 function stepsWithoutQuorum(status: AdviceStatus): readonly Step[] {
   // A recovery would take the login from a device that joined while this one was offline.

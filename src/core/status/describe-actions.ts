@@ -1,11 +1,11 @@
 /** Gives each action of `actions.ts` its label, and states its risk. */
 
-import { sanitizeLine } from "../base/errors.ts"
 import { lacksWeightedVotes } from "../refresh/votes.ts"
 import type { ActionType, StageAction } from "./actions.ts"
 import type { AdviceStatus, Precaution, StageStatus } from "./advice-types.ts"
 import { mayGetVote } from "./alone.ts"
 import { namesOf, otherDevices } from "./devices.ts"
+import { fill } from "./fill.ts"
 import { type AllStageTexts, type PageTexts, pageTexts, stageTexts } from "./texts.ts"
 
 export function describeAction(
@@ -53,8 +53,8 @@ export function voteWarningOf(status: AdviceStatus, texts: AllStageTexts = stage
     ({ release }) => release === undefined || lacksWeightedVotes(release),
   )
   if (unsure.length === 0) return texts.warnings.vote
-  const names = namesOf(unsure).map((name) => sanitizeLine(name))
-  return `${texts.warnings.vote} ${texts.notUpdated.replace("{device}", () => names.join(texts.and))}`
+  const device = namesOf(unsure).join(texts.and)
+  return `${texts.warnings.vote} ${fill(texts.notUpdated, { device })}`
 }
 
 /** Returns what the user should know before a standby login is created. */

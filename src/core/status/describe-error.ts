@@ -16,12 +16,12 @@ import {
   describePageStage,
   describeStage,
   describeStorageFailure,
-  fill,
   reasonOf,
   type StageDescription,
   type StageStatus,
   textOf,
 } from "./describe.ts"
+import { fill } from "./fill.ts"
 import { type OwnTexts, type Reason, pageTexts, stageTexts } from "./texts.ts"
 
 /** The sentence for each error code. Null if the title says enough. */

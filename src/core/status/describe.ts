@@ -5,7 +5,6 @@
  * This file is pure and uses no packages, so IPC clients and user interfaces can load it.
  */
 
-import { sanitizeLine } from "../base/errors.ts"
 import { offeredActions, type StageAction } from "./actions.ts"
 import type { Advice, AdviceStatus, Precaution, StageStatus } from "./advice-types.ts"
 import { advise, advisePage, advisesStandbyLogin, resendAwaitsQuorum } from "./advice.ts"
@@ -17,6 +16,7 @@ import {
 } from "./describe-actions.ts"
 import { devicesForQuorum, isChangingVotes, mayGetVote } from "./alone.ts"
 import { isFull, namesOf, otherDevices } from "./devices.ts"
+import { fill, type Placeholders } from "./fill.ts"
 import { isBanner, isInTrouble } from "./stage.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
 import {
@@ -84,6 +84,7 @@ export interface StageDescription {
   }
 }
 
+type Fault = Pick<StageDescription, "action" | "detail">
 type Banner = Omit<StageDescription, "actions" | "text">
 
 /**
@@ -94,8 +95,7 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   const texts = stageTexts("en", own)
   const advice = advise(status)
   const banner = bannerOnDevice(status, advice, texts)
-  const isAsking = !isBrief(status) && (showsAction(status) || !banner.silent)
-  if (!isAsking) return { ...banner, text: textOf(banner, texts), actions: [] }
+  if (!showsAction(status)) return { ...banner, text: textOf(banner, texts), actions: [] }
   return {
     ...banner,
     text: textOf(banner, texts, outlookOf(status, advice, banner, texts)),
@@ -117,26 +117,17 @@ function bannerOnDevice(status: StageStatus, advice: Advice, texts: AllStageText
     isUntold && (usual === undefined || usual.type === "grant-scope")
       ? { type: "fix-storage", problem: storageProblem }
       : usual
-  const mayOpen = devicesOf(advice, "open").length > 0
-  const orOpen = mayOpen
-    ? fill(texts.withoutStorage, { device: missingNames(status, texts) })
-    : null
   return {
     ...banner,
     ...(isWaiting && withoutVote && { action: describePrecaution(status, withoutVote, texts) }),
-    ...(storageProblem !== null && {
-      detail: storageDetail(status, storageProblem, texts),
-      action: showsAction(status)
-        ? sentences([storageAction(storageProblem, texts), orOpen], texts)
-        : null,
-    }),
+    ...storageFault(status, advice, texts),
     ...(first !== undefined && { advice: { ...banner.advice, ...adviceOf(status, first, texts) } }),
   }
 }
 
 /** Joins the detail, which is a fragment, with the sentences that follow it. */
 export function textOf(
-  { action, detail }: Pick<Banner, "action" | "detail">,
+  { action, detail }: Fault,
   texts: PageTexts,
   more: string | null = null,
 ): string {
@@ -259,27 +250,25 @@ function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string
   return text === null ? null : fill(text, placeholdersOf(status, advice, texts))
 }
 
-/** Describes why the setup of a storage witness has failed. */
+/** @param said the storage's own words. */
 export function describeStorageFailure(
   problem: string,
   texts: AllStageTexts,
-): Pick<StageDescription, "action" | "detail"> {
-  return { detail: storageDetail({}, problem, texts), action: storageAction(problem, texts) }
+  said?: string,
+): Fault {
+  const [usual, fix] = describeStorageProblem(problem, texts.storageProblems)
+  const detail = fill(texts.storageDetail, { cause: said ? `${usual} (${said})` : usual })
+  return { detail, action: capitalized(fill(texts.storageAction, { fix })) }
 }
 
-function storageDetail(
-  status: Pick<StageStatus, "storageWitnessDetail">,
-  problem: string,
-  texts: AllStageTexts,
-): string {
-  const [cause] = describeStorageProblem(problem, texts.storageProblems)
-  const said = status.storageWitnessDetail
-  return fill(texts.storageDetail, { cause: said === undefined ? cause : `${cause} (${said})` })
-}
-
-function storageAction(problem: string, texts: AllStageTexts): string {
-  const [, fix] = describeStorageProblem(problem, texts.storageProblems)
-  return capitalized(fill(texts.storageAction, { fix }))
+/** Null if the storage isn't what costs the quorum. */
+function storageFault(status: StageStatus, advice: Advice, texts: AllStageTexts): Fault | null {
+  const { storageProblem: problem } = advice
+  if (problem === null || isBrief(status)) return null
+  const { action, detail } = describeStorageFailure(problem, texts, status.storageWitnessDetail)
+  const open = fill(texts.withoutStorage, { device: missingNames(status, texts) })
+  const ways = devicesOf(advice, "open").length > 0 ? [action, open] : [action]
+  return { detail, action: showsAction(status) ? sentences(ways, texts) : null }
 }
 
 function fallbackOf(
@@ -311,10 +300,11 @@ export function describePrecaution(
   }
   if (precaution.type === "grant-scope")
     return fill(texts.precautions[precaution.type], { scope: precaution.scope })
-  if (precaution.type === "fix-storage") {
-    const detail = capitalized(storageDetail(status, precaution.problem, texts))
-    return `${detail}${texts.fullStop}${storageAction(precaution.problem, texts)}`
-  }
+  if (precaution.type === "fix-storage")
+    return textOf(
+      describeStorageFailure(precaution.problem, texts, status.storageWitnessDetail),
+      texts,
+    )
   const { devices, type } = precaution
   const here = isChangingVotes(status) ? "finish-votes" : "finish-setup-here"
   const key = type === "finish-setup" && devices.length === 0 ? here : type
@@ -322,13 +312,6 @@ export function describePrecaution(
   return fill(texts.precautions[key] + limit, {
     device: devices.join(type === "meet" || type === "remove-replaced" ? texts.and : texts.or),
   })
-}
-
-type Placeholders = Readonly<Record<string, string>>
-
-/** Other people chose the names of devices, so they are made safe for terminals and logs. */
-export function fill(text: string, values: Placeholders): string {
-  return text.replaceAll(/\{(\w+)\}/g, (whole, name: string) => sanitizeLine(values[name] ?? whole))
 }
 
 function placeholdersOf(status: StageStatus, advice: Advice, texts: PageTexts): Placeholders {

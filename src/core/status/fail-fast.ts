@@ -7,36 +7,13 @@ import type { ReplayPolicy } from "../oauth/types.ts"
 import { reasonOf } from "./advice.ts"
 import type { StageCause } from "./stage.ts"
 import { areQuorum, isReachable, type VotingMember } from "../refresh/votes.ts"
-import type { Reason } from "./texts.ts"
+import { hasTrait } from "./traits.ts"
 
 /**
  * `refused`: the server rejects the client or the request, so there is no new attempt until the
  * user wants one. `fault`: the connection to the server, or its response, isn't as it should be.
  */
 export type PermanentFailure = "refused" | "fault"
-
-const PERMANENT_FAILURES: Readonly<Partial<Record<Reason, PermanentFailure>>> = {
-  client_refused: "refused",
-  grant_refused: "refused",
-  request_refused: "refused",
-  proof_needed: "refused",
-  target_refused: "refused",
-  unclear_refusal: "fault",
-  second_factor: "fault",
-  refused_here: "fault",
-  untrusted: "fault",
-  other_host: "fault",
-  insecure: "fault",
-  wrong_issuer: "fault",
-  no_metadata: "fault",
-  redirected: "fault",
-  proxy: "fault",
-  proxy_refused: "fault",
-  proxy_invalid: "fault",
-  misunderstood: "fault",
-  too_large: "fault",
-  settings: "fault",
-}
 
 /**
  * Returns true if this program cannot read the record of a fleet's login. It then makes no attempt,
@@ -52,7 +29,8 @@ export function isFleetRecordUnreadable(cause: StageCause): boolean {
  */
 export function permanentFailureOf(cause: StageCause): PermanentFailure | null {
   if (isFleetRecordUnreadable(cause)) return "fault"
-  return cause === null ? null : (PERMANENT_FAILURES[reasonOf("connecting", cause)] ?? null)
+  const reason = cause === null ? null : reasonOf("connecting", cause)
+  return (["refused", "fault"] as const).find((kind) => hasTrait(reason, kind)) ?? null
 }
 
 /** Returns true if only a login brings another token. A standby login outlasts the shared one. */

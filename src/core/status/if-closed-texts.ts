@@ -4,6 +4,7 @@
  * describes it.
  */
 
+import { fill } from "./fill.ts"
 import type { Capability, MemberId } from "../refresh/types.ts"
 import type { OutlookCause } from "./if-closed.ts"
 import type { Language } from "./texts.ts"
@@ -117,17 +118,9 @@ export function describeOutlook(
   const candidates = members
     .filter(({ capability, connected, self }) => !self && connected && capability === "full")
     .map(({ id }) => id)
-  const fill = (text: string, ids: readonly MemberId[]): string => {
-    const values = {
-      self: look.self,
-      devices: named(ids),
-      time: from === null ? "" : look.time(from),
-    }
-    return text.replaceAll(
-      /\{(self|devices|time)\}/g,
-      (_, name: keyof typeof values) => values[name],
-    )
-  }
+  const time = from === null ? "" : look.time(from)
+  const about = (text: string, ids: readonly MemberId[]): string =>
+    fill(text, { self: look.self, devices: named(ids), time })
   // If no device carries on anyway, a power failure changes nothing.
   const atRisk = successors.length === 0 ? [] : irreplaceable
   // With a storage witness, a successor needn't be connected.
@@ -138,9 +131,9 @@ export function describeOutlook(
   return {
     closes:
       cause === null
-        ? fill(isAnyAbsent ? sentences.absentSuccessors : usual, successors)
-        : fill(sentenceOf(cause, from !== null, { causes, sentences }), candidates),
-    vanishes: atRisk.length === 0 ? null : fill(sentences.vanishes, atRisk),
+        ? about(isAnyAbsent ? sentences.absentSuccessors : usual, successors)
+        : about(sentenceOf(cause, from !== null, { causes, sentences }), candidates),
+    vanishes: atRisk.length === 0 ? null : about(sentences.vanishes, atRisk),
   }
 }
 
@@ -170,8 +163,5 @@ export function describeLogin(
   if (server === undefined) return account ?? null
   const place = /^https?:\/\/([^/?#]+)/.exec(server)?.[1] ?? server
   const { nameless, whose } = TEXTS[language].sentences
-  const text = account === undefined ? nameless : whose
-  return text.replaceAll(/\{(account|server)\}/g, (_, name) =>
-    name === "server" ? place : (account ?? ""),
-  )
+  return fill(account === undefined ? nameless : whose, { account: account ?? "", server: place })
 }

@@ -8,7 +8,7 @@
 
 import type { StageStatus } from "./advice-types.ts"
 import { advise } from "./advice.ts"
-import type { Reason } from "./texts.ts"
+import { hasTrait } from "./traits.ts"
 
 /** Nothing is shown for this long, in ms. That covers an election, or a network that comes up. */
 export const SILENT_MS = 5_000
@@ -17,34 +17,6 @@ export const EXPLAIN_MS = 14_000
 /** Only after this time, in ms, is it suggested that other devices may be lost. */
 export const LONG_WAIT_MS = 30_000
 
-/** The device is certain of every other reason, and says it at once. */
-const TRANSIENT: ReadonlySet<Reason | null> = new Set<Reason>([
-  "starting",
-  "no_quorum",
-  "no_full_member",
-  "in_doubt",
-  "spent_elsewhere",
-  "holder_away",
-  "earlier_request",
-  "slow_answer",
-  "token_pending",
-  "store_unreachable",
-  "host_lost",
-  "host_silent",
-  "gateway_lost",
-  "unreachable",
-  "proxy_away",
-  "not_there",
-  "refused_early",
-  "conflict",
-  "busy",
-  "server_failed",
-  "not_prepared",
-  "not_sent",
-  "transient",
-  "other",
-])
-
 const TRANSIENT_STORAGE: ReadonlySet<string | null> = new Set([null, "unreachable", "unavailable"])
 
 /** False once a call has failed permanently, or only the user's consent would bring a token. */
@@ -52,7 +24,7 @@ export function mayPassByItself(status: StageStatus): boolean {
   const { stage, standby, takeoverAdvised } = status
   if (stage === "relogin" || standby === "needed" || takeoverAdvised === true) return false
   const { reason, storageProblem } = advise(status)
-  return TRANSIENT.has(reason) && TRANSIENT_STORAGE.has(storageProblem)
+  return hasTrait(reason, "may-pass") && TRANSIENT_STORAGE.has(storageProblem)
 }
 
 /** Returns the status for the user of an application, when its trouble has lasted `waitedMs`. */

@@ -3,7 +3,7 @@
 import { omitUndefined } from "../../core/base/defined.ts"
 import type { OwnCause } from "../../core/refresh/causes.ts"
 import { reasonOf } from "../../core/status/describe.ts"
-import type { Reason } from "../../core/status/texts.ts"
+import { hasTrait } from "../../core/status/traits.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import { canRefresh, clusterFacts, isCutOff } from "../../core/standby/cluster-state.ts"
 import type { Decision } from "../../core/standby/switch.ts"
@@ -21,16 +21,8 @@ export interface StatusView {
   readonly decision: Decision
 }
 
-/** The reasons for which a cluster with a quorum waits for one of its members. */
-const WAITS_FOR_MEMBER: ReadonlySet<Reason> = new Set([
-  "in_doubt",
-  "holder_away",
-  "spent_elsewhere",
-  "stuck",
-])
-
 function blamesMember({ cause, stage }: ClusterStatus): boolean {
-  return cause !== null && WAITS_FOR_MEMBER.has(reasonOf(stage, cause))
+  return cause !== null && hasTrait(reasonOf(stage, cause), "awaits-holder")
 }
 
 export function mergedStatus(view: StatusView): ClusterStatus {

@@ -532,6 +532,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       holderResends: isHolder ? lastResort !== "ask" : undefined,
       hasStopped: this.#hasStopped && this.#closing === null,
       host: claimant.host,
+      isThere: () => true,
       isReached: this.#isReached,
       isRead: this.#log.isRead && !this.#log.isAskingOthers,
       // If the request was another process's, that process goes on.

@@ -5,7 +5,6 @@
 
 import { isQuorateError } from "#base/errors"
 import { withCorrectedIssueDate } from "#internal/core/refresh/issue-date"
-import type { LastResort } from "#internal/core/refresh/planner/resend-rules"
 import type { ClusterStatus, CurrentToken } from "#internal/core/ports/coordinator"
 import type { RefreshWorker } from "#internal/core/ports/refresh-worker"
 import { loginStage, loginStatus, type LoginView, inDoubtResendAtMs } from "#internal/member/status"
@@ -26,17 +25,16 @@ interface FleetView extends LoginView {
   readonly isReached: boolean
   /** True if the record was read at least once. */
   readonly isRead: boolean
-  readonly lastResort: LastResort
   /** Why the record can't be used, or null if it can. */
   readonly trouble: unknown
 }
 
 export function stageInputOf(view: FleetView): StageInput {
-  const { hasStopped, isReached, isRead, lastResort, planner, stateMachine, trouble } = view
+  const { hasStopped, isReached, isRead, planner, stateMachine, trouble } = view
   const { state } = stateMachine
   const away = (isQuorateError(trouble) && AWAY[trouble.code]) || "store_unreachable"
   return {
-    ...loginStage(view, () => true, lastResort),
+    ...loginStage(view),
     state: withCorrectedIssueDate(
       { ...state, pair: planner.uncommittedPair ?? state.pair },
       view.at,
@@ -45,7 +43,6 @@ export function stageInputOf(view: FleetView): StageInput {
     ...(trouble !== null && { causeWithoutQuorum: away }),
     caughtUp: isRead,
     stopped: hasStopped,
-    reachable: () => true,
   }
 }
 
@@ -54,11 +51,11 @@ export function fleetStatus(
   since: StageSince,
   token: CurrentToken | null,
 ): ClusterStatus {
-  const { at, worker, host, isReached, lastResort, planner, stateMachine } = view
+  const { at, worker, host, isReached, planner, stateMachine } = view
   const { failures, provider, lock } = stateMachine.state
   const isWanted = planner.needsRefresh || failures > 0
   const usualMs = isWanted ? (planner.heldUntil(at) ?? planner.nextWakeAt) : null
-  const nextMs = lock?.doubt == null ? usualMs : inDoubtResendAtMs(view, () => true, lastResort)
+  const nextMs = lock?.doubt == null ? usualMs : inDoubtResendAtMs(view)
   const login = loginStatus(view, since, token, provider?.settings ?? null, nextMs)
   return {
     ...login,
