@@ -49,7 +49,7 @@ test("the banner names the problem of the storage witness, and has no button", (
     text: expect.stringContaining("respond. Check the network"),
     actions: [],
     detail: "this device can't use the storage witness: the storage doesn't respond",
-    action: "Check the network and the URL.",
+    action: "Check the network and the URL. To continue without the storage, open desk.",
   })
 })
 
@@ -70,7 +70,8 @@ test.each(["en", "zh-Hans"])(
   "an error and its copy say what the banner says, in %s",
   (language) => {
     const texts = stageTexts(language)
-    const banner = describeStage(WITHOUT_STORAGE, texts)
+    // An error has no names of devices.
+    const banner = describeStage({ ...WITHOUT_STORAGE, members: [] }, texts)
 
     for (const error of [timedOut(WITHOUT_STORAGE), quorumNotFound(WITHOUT_STORAGE)]) {
       expect(describeError(error, texts)).toEqual(banner)

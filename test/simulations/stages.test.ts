@@ -85,7 +85,7 @@ test.each<[string, (apart: Apart) => unknown, string]>([
   [
     "the storage can be read, but each write fails",
     ({ storage }) => (storage.refusal = onWrite(new StorageError("unavailable"))),
-    "The storage witness can't be used Try again later.",
+    "The storage witness can't be used Try again later. To continue without the storage, open m0.",
   ],
   [
     "the storage can be read, but each write hangs",
@@ -136,7 +136,7 @@ test("a recovery is offered only after half a minute, and a sleep starts the wai
   const shown = watch(home, last)
   await home.runFor(60_000)
 
-  const open = "Connecting... Open m0 or m1, or check the network."
+  const open = "Connecting... Open m1 or m2, or check the network."
   expect(shown).toEqual(["5 s: Connecting...", `14 s: ${open}`, `30 s: ${open} [recover]`])
 
   last.sleep()
