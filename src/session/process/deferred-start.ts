@@ -36,6 +36,7 @@ const IS_DELAYED: Readonly<Record<keyof WholeSession, boolean>> = {
   peekToken: false,
   recover: true,
   removeMember: true,
+  removeStolen: true,
   resume: false,
   setProvider: true,
   setWitnessStorage: true,
