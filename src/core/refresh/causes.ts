@@ -147,7 +147,7 @@ const CERTIFICATES: readonly (readonly [codes: RegExp, problem: CertificateProbl
 ]
 const SYSTEM_ERROR = /^E[A-Z]+(?:_[A-Z]+)*$/
 
-/** In a status, this follows the cause of a failure that is local to another device. */
+/** Marks a failure in a status as local to another device, as in `http_407_elsewhere`. */
 export const ELSEWHERE = "_elsewhere"
 
 /** Returns the cause as the device that has met the failure names it. */
