@@ -11,7 +11,8 @@
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import { tokenFor } from "../../src/core/ports/coordinator.ts"
-import { Day, MINUTE_MS } from "./story/day.ts"
+import { MINUTE_MS, type Scenario } from "./scenario/scenario.ts"
+import { drawScenario } from "./story/script.ts"
 import { newestAccessToken } from "./story/invariants.ts"
 import { observerWith } from "./story/tally.ts"
 import type { DiskImage } from "./world/disk.ts"
@@ -19,7 +20,7 @@ import { refreshTokenOf } from "./world/server.ts"
 import type { SimulatedMember } from "./world/watch.ts"
 
 interface Scene {
-  readonly day: Day
+  readonly day: Scenario
   readonly voter: SimulatedMember
   readonly peer: SimulatedMember
   /** The peer's disk before its last refresh with a quorum. */
@@ -82,36 +83,36 @@ export const ALL_POLICIES: readonly ReplayPolicy[] = [
   { type: "idempotent" },
 ]
 
-function refresh(day: Day, member: SimulatedMember): Promise<void> {
+function refresh(day: Scenario, member: SimulatedMember): Promise<void> {
   day.use(member)
-  return day.run(STEP_MS)
+  return day.runFor(STEP_MS)
 }
 
-async function refreshForSecondApi(day: Day, member: SimulatedMember): Promise<void> {
+async function refreshForSecondApi(day: Scenario, member: SimulatedMember): Promise<void> {
   await day.ask(member, async (one) => {
     const generation = tokenFor(one.token(), SECOND_API)?.generation ?? 0
     one.demand({ epoch: one.status().epoch, generation, force: true, target: SECOND_API })
   })
-  await day.run(STEP_MS)
+  await day.runFor(STEP_MS)
 }
 
-async function losingResponses(day: Day, act: () => Promise<void>): Promise<void> {
+async function losingResponses(day: Scenario, act: () => Promise<void>): Promise<void> {
   day.world.setRoute({ replyLost: 1 })
   await act()
-  await day.run(TIMEOUT_MS)
+  await day.runFor(TIMEOUT_MS)
   day.world.setRoute({ replyLost: 0 })
 }
 
-async function takeOver(day: Day, member: SimulatedMember): Promise<void> {
+async function takeOver(day: Scenario, member: SimulatedMember): Promise<void> {
   // A restored member refuses until it has been admitted again.
   if (day.at(member).status().cause !== "restored") await day.takeOver(member)
-  await day.run(STEP_MS)
+  await day.runFor(STEP_MS)
 }
 
-function restart(day: Day, member: SimulatedMember): Promise<void> {
+function restart(day: Scenario, member: SimulatedMember): Promise<void> {
   member.crash()
   member.start()
-  return day.run(STEP_MS)
+  return day.runFor(STEP_MS)
 }
 
 /**
@@ -143,15 +144,15 @@ export async function runSequence(
   // The voter has the whole log.
   const isHeld = isInJournal || sharesWorkingToken(day, [voter])
   network.heal()
-  await day.run(RECONNECT_MS)
+  await day.runFor(RECONNECT_MS)
   if (!isHeld) return "unreachable"
   const before = server.counts.refreshes
   for (let minutes = 0; minutes < REFRESH_MINUTES_MAX; minutes += 1) {
     await refresh(day, members[minutes % members.length] ?? voter)
     if (server.counts.refreshes > before && sharesWorkingToken(day, members)) return "survived"
-    await day.run(MINUTE_MS)
+    await day.runFor(MINUTE_MS)
   }
-  throw new Error(`the login is lost although a member had a working token: ${day.stages()}`)
+  throw new Error(`the login is lost although a member had a working token: ${day.summary()}`)
 }
 
 async function setUp(
@@ -159,10 +160,9 @@ async function setUp(
   steps: readonly Step[],
   note?: (line: string) => void,
 ): Promise<Scene> {
-  const day = new Day(seededRandom(1), {
+  const day = drawScenario(seededRandom(1), {
     policy,
     fallback: "eager",
-    lastResort: "resend",
     lifetimeSeconds: 3_600,
     courierSurvives: true,
     observer: observerWith(note),
@@ -170,19 +170,17 @@ async function setUp(
     ...(steps.some((step) => step.endsWith("second API")) && { targets: [SECOND_API] }),
   })
   const voter = day.member(0)
-  voter.start()
-  await day.until("it leads", () => day.at(voter).status().leader !== null)
-  await day.login(voter)
-  const peer = await day.admit(voter)
-  await day.run(STEP_MS)
+  await day.start()
+  const peer = await day.join(voter)
+  await day.runFor(STEP_MS)
   const backup = peer.disk.image()
   await refresh(day, peer)
   day.world.network.partition([[voter.id], [peer.id]])
-  await day.run(STEP_MS)
+  await day.runFor(STEP_MS)
   return { backup, day, peer, voter }
 }
 
-function sharesWorkingToken(day: Day, members: readonly SimulatedMember[]): boolean {
+function sharesWorkingToken(day: Scenario, members: readonly SimulatedMember[]): boolean {
   return members.every((member) =>
     day.world.server.isCurrent(refreshTokenOf(newestAccessToken(day.at(member).token()))),
   )

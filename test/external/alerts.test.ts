@@ -11,7 +11,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { sessionMetrics } from "../../packages/metrics/src/prometheus.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { NOW, sessionOf } from "../../packages/metrics/test/metered.ts"
 import { startPrometheus } from "./prometheus.ts"
 
@@ -20,7 +20,7 @@ const ALERTS = join(SHIPPED, "alerts.yml")
 
 /** What happens to each cluster, as its member 1 sees it, and the alert that must follow. */
 const TROUBLES: Readonly<
-  Record<string, { alert: string | null; befall: (cluster: Cluster) => Promise<unknown> }>
+  Record<string, { alert: string | null; befall: (cluster: Scenario) => Promise<unknown> }>
 > = {
   well: {
     alert: null,
@@ -72,7 +72,7 @@ const TROUBLES: Readonly<
   },
 }
 
-async function refresh(cluster: Cluster, times: number): Promise<void> {
+async function refresh(cluster: Scenario, times: number): Promise<void> {
   for (let generation = 2; generation < 2 + times; generation += 1) {
     cluster.demand(1, true)
     await cluster.until("all have it", () => cluster.all(`1.${generation}`))
@@ -80,9 +80,9 @@ async function refresh(cluster: Cluster, times: number): Promise<void> {
 }
 
 test("each fault of a member causes only its own Prometheus alert, and every Grafana panel has data", async () => {
-  const clusters = new Map<string, Cluster>()
+  const clusters = new Map<string, Scenario>()
   for (const name of Object.keys(TROUBLES)) {
-    clusters.set(name, await Cluster.loggedIn({ courierSurvives: false, lifetimeSeconds: 3_600 }))
+    clusters.set(name, await Scenario.loggedIn({ courierSurvives: false, lifetimeSeconds: 3_600 }))
   }
   const address = await serve(clusters)
   // The real waiting times would take minutes. promtool tests them below.
@@ -135,7 +135,7 @@ test("promtool accepts the alert rules, and each alert waits as long as it shoul
  * Serves the metrics of member 1 of each cluster, at a path with the cluster's name. @returns the
  * server's host and port.
  */
-async function serve(clusters: ReadonlyMap<string, Cluster>): Promise<string> {
+async function serve(clusters: ReadonlyMap<string, Scenario>): Promise<string> {
   const metrics = new Map(
     [...clusters].map(([name, cluster]) => [
       name,

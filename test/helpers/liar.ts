@@ -1,10 +1,11 @@
 /** A member of a simulated cluster whose messages the test writes itself. */
 
 import type { Transport, WireMessage } from "../../src/core/ports/transport.ts"
-import type { Cluster } from "./simulated-cluster.ts"
+import type { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 /** From now on the test speaks for this member instead of quorate. */
-export async function speakFor(cluster: Cluster, at: number): Promise<Transport> {
+export async function speakFor(cluster: Scenario, at: number): Promise<Transport> {
+  cluster.waive(1, "the test forges Raft messages")
   cluster.member(at).crash()
   const transport = cluster.world.network.transport(cluster.member(at).id)
   await transport.start({ message: () => {}, peer: () => {} })
@@ -13,7 +14,7 @@ export async function speakFor(cluster: Cluster, at: number): Promise<Transport>
 }
 
 export function sendAs(
-  cluster: Cluster,
+  cluster: Scenario,
   liar: Transport,
   ...messages: readonly WireMessage[]
 ): void {

@@ -3,10 +3,10 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 test("a member whose disk was full resumes by itself once there is room", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.member(0).disk.fill(true)
   cluster.demand(1)
   await cluster.until("it has stopped", () => cluster.status(0).cause === "store_full")
@@ -18,7 +18,7 @@ test("a member whose disk was full resumes by itself once there is room", async 
 })
 
 test("a process whose disk failed does not use that disk again", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.member(0).disk.plan(1, { type: "io-error", written: false })
   cluster.demand(1)
   await cluster.until("the others go on", () => cluster.heads()[1] === "1.2")
@@ -28,15 +28,15 @@ test("a process whose disk failed does not use that disk again", async () => {
 })
 
 /** m1 can't reach the only voter, and its disk is full. */
-async function cutOffAndFull(): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+async function cutOffAndFull(): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.world.network.partition([])
   await cluster.runFor(60_000)
   cluster.member(1).disk.fill(true)
   return cluster
 }
 
-async function restart(cluster: Cluster, at: number): Promise<void> {
+async function restart(cluster: Scenario, at: number): Promise<void> {
   cluster.member(at).crashMachine()
   cluster.member(at).start()
   await cluster.runFor(60_000)
@@ -74,7 +74,7 @@ test.each(["logout", "close"] as const)(
 )
 
 test("a logout on a full disk still reaches a connected peer", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.member(1).disk.fill(true)
 
   await cluster.finish(cluster.at(1).logout()).catch(() => {})
@@ -84,7 +84,7 @@ test("a logout on a full disk still reaches a connected peer", async () => {
 })
 
 test("a revocation on a full disk follows once there is room", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.runFor(60_000)
   cluster.member(0).disk.fill(true)
   await expect(cluster.finish(cluster.at(0).run("revoke", {}))).rejects.toMatchObject({
@@ -102,7 +102,7 @@ test("a revocation on a full disk follows once there is room", async () => {
 })
 
 test("a member that has stopped doesn't take its closed connections for a lost quorum", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.member(0).disk.fill(true)
   cluster.demand(1)
   await cluster.until("it has stopped", () => cluster.status(0).cause === "store_full")
@@ -116,7 +116,7 @@ test.each([
   ["the primary process", false],
   ["the refresh worker's journal", true],
 ])("a response that only %s has outlasts a full disk", async (_, courierSurvives) => {
-  const cluster = await Cluster.loggedIn({ members: 1, courierSurvives })
+  const cluster = await Scenario.loggedIn({ members: 1, courierSurvives })
   const { disk } = cluster.member(0)
   await cluster.runFor(60_000)
   cluster.demand(0, true)

@@ -6,14 +6,14 @@ import { expect, test } from "vitest"
 
 import { hasRefreshParameters } from "../../src/core/ports/crypto.ts"
 import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const release = (version: string): MemberRelease => ({ ...TODAY, version })
 
 /** Two members with 0.3.0 and a third one. The first one logs in. */
-async function loggedIn(third: MemberRelease | null, options = {}): Promise<Cluster> {
+async function loggedIn(third: MemberRelease | null, options = {}): Promise<Scenario> {
   const programs = [release("0.3.0")]
-  const cluster = new Cluster({ policy: { type: "idempotent" }, programs, ...options })
+  const cluster = new Scenario({ policy: { type: "idempotent" }, programs, ...options })
   for (const at of [0, 1]) cluster.member(at).start()
   if (third !== null) {
     programs[0] = third
@@ -30,7 +30,7 @@ async function loggedIn(third: MemberRelease | null, options = {}): Promise<Clus
   return cluster
 }
 
-const hasSecret = (cluster: Cluster): boolean =>
+const hasSecret = (cluster: Scenario): boolean =>
   hasRefreshParameters(cluster.state(0).pair!.refreshBox)
 
 test.each([

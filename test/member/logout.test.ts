@@ -5,19 +5,19 @@ import { describe, expect, test, vi } from "vitest"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { LogoutNotice, Transport } from "../../src/core/ports/transport.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 import { CLUSTER } from "../../cluster/simulate/world/world.ts"
 import { releasedMembers } from "../released/released-member.ts"
 
 const releases = await releasedMembers()
 
-function confirmedAt(cluster: Cluster, at: number): readonly string[] {
+function confirmedAt(cluster: Scenario, at: number): readonly string[] {
   return cluster.status(at).members.flatMap(({ loggedOut, name }) => (loggedOut ? [name] : []))
 }
 
 /** The only voter, m0, is off. The others run. */
-async function withoutVoter(options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, ...options })
+async function withoutVoter(options: ScenarioOptions = {}): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1, ...options })
   cluster.world.network.setFaults({ silent: false })
   // Commands get no vote.
   for (const _ of [1, 2, 3]) {
@@ -64,14 +64,14 @@ test("a device passes a logout on after a restart, and commits it while its auth
 })
 
 /** m1 is cut off from the only voter, m0. */
-async function apart(): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+async function apart(): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.world.network.partition([])
   await cluster.runFor(60_000)
   return cluster
 }
 
-async function meet(cluster: Cluster): Promise<void> {
+async function meet(cluster: Scenario): Promise<void> {
   cluster.world.network.heal()
   cluster.member(1).crash()
   cluster.member(1).start()
@@ -82,7 +82,7 @@ describe.each([
   ["before", ["login", "logout"]],
   ["after", ["logout", "login"]],
 ] as const)("a login that another device made %s a logout that it didn't hear of", (_, steps) => {
-  async function met(): Promise<Cluster> {
+  async function met(): Promise<Scenario> {
     const cluster = await apart()
     for (const step of steps)
       await (step === "login" ? cluster.login(0) : cluster.finish(cluster.at(1).logout()))
@@ -121,7 +121,7 @@ describe.each([
 })
 
 test("a logout on a device that is logged out already withholds a login that it has missed", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   await cluster.finish(cluster.at(0).logout())
   cluster.world.network.partition([])
   await cluster.login(0)
@@ -133,7 +133,7 @@ test("a logout on a device that is logged out already withholds a login that it 
 })
 
 test("a device that has the others' admissions only on its disk withholds a login that it has missed", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.runFor(60_000)
   for (const _ of [1, 2]) await cluster.admit(0)
   const voters = (): number =>
@@ -153,7 +153,7 @@ test("a device that has the others' admissions only on its disk withholds a logi
 test.each(["full", "owner-only"] as const)(
   "a new %s member that logs out before it has the log withholds the login, but not the next one",
   async (capability) => {
-    const cluster = await Cluster.loggedIn({ members: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1 })
     await cluster.admit(0, capability)
     cluster.world.network.partition([])
     expect(cluster.status(1).epoch).toBe(0)
@@ -171,7 +171,7 @@ test.each(["full", "owner-only"] as const)(
 )
 
 test("a new witness that logs out before it has the log asks for no login", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.admit(0, "witness")
   cluster.world.network.partition([])
 
@@ -185,7 +185,7 @@ test.each([
   ["has missed a login", false],
   ["has missed a login and restarted", true],
 ])("a read-only member that %s withholds it after a logout", async (_, restarts) => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.finish(cluster.at(0).logout())
   await cluster.admit(0, "owner-only")
   await cluster.until("it has the log", () => cluster.status(1).members.length === 2)
@@ -205,7 +205,7 @@ test.each([
 })
 
 test("a new member whose disk is full doesn't report a logout that a restart would undo", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.admit(0)
   cluster.world.network.partition([])
   cluster.member(1).disk.fill(true)
@@ -214,7 +214,7 @@ test("a new member whose disk is full doesn't report a logout that a restart wou
 })
 
 test("a new member whose logout has filled its disk stops when a snapshot arrives", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.runFor(5_000)
   await cluster.admit(0)
   // It has saved the leader's term, but has no log yet.
@@ -229,7 +229,7 @@ test("a new member whose logout has filled its disk stops when a snapshot arrive
 })
 
 test("a device that logged out with a quorum gets the next login, although it was off meanwhile", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   await cluster.finish(cluster.at(1).logout())
   cluster.member(1).crash()
 
@@ -243,7 +243,7 @@ test("a device that logged out with a quorum gets the next login, although it wa
 test.each([0, 1])(
   "a logout on m%i takes effect at once, and isn't confirmed by a peer that sleeps unnoticed",
   async (at) => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     await cluster.runFor(60_000)
     cluster.member(1 - at).sleep()
     expect(cluster.status(at).quorum).toBe(true)
@@ -261,7 +261,7 @@ test.each([0, 1])(
 )
 
 test("a command on the only voter waits for its peer to connect and confirm", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.member(0).crash()
   cluster.world.network.partition([])
   cluster.member(0).start(true)
@@ -287,7 +287,7 @@ test("a device that has logged out doesn't refresh, even where it needs no quoru
 test.for(releases)("a device with $version stays, and confirms through the log", async (old) => {
   let started = 0
   const programs = [TODAY]
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, programs })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1, programs })
   programs[0] = { ...old, coordinator: (options) => ((started += 1), old.coordinator(options)) }
   cluster.member(1).crash()
   cluster.member(1).start()
@@ -314,7 +314,7 @@ test("a device that restarts doesn't report a logout that a login on its disk ha
     return TODAY.coordinator(options)
   }
   const programs = [{ ...TODAY, coordinator }]
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, programs })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1, programs })
   // The second logout puts an entry between the snapshot and the login.
   for (const _ of [1, 2]) {
     await cluster.finish(cluster.at(0).logout())
@@ -340,7 +340,7 @@ async function withSenders() {
     senders.set(options.self, options)
     return TODAY.coordinator(options)
   })
-  const cluster = await Cluster.loggedIn({ members: 1, programs: [{ ...TODAY, coordinator }] })
+  const cluster = await Scenario.loggedIn({ members: 1, programs: [{ ...TODAY, coordinator }] })
   const send = async (from: number, named: number, epoch: number): Promise<void> => {
     const { identity, transport } = senders.get(cluster.member(from).id)!
     const by = cluster.member(named).id
@@ -382,7 +382,7 @@ test("a notice ends no later login, whichever epoch it names", async () => {
 
 describe("a recovery from an older log uses epochs again", () => {
   /** Only m1 runs afterwards, with the log of epoch 1. */
-  async function recoverAfter(steps: (cluster: Cluster) => Promise<void>): Promise<Cluster> {
+  async function recoverAfter(steps: (cluster: Scenario) => Promise<void>): Promise<Scenario> {
     const cluster = await withoutVoter()
     for (const at of [1, 3]) cluster.member(at).crash()
     cluster.member(0).start()
@@ -435,7 +435,7 @@ describe("a recovery from an older log uses epochs again", () => {
   })
 
   /** m1 has recovered a log without a login. m0 is back, and knows that m2's login has ended. */
-  async function recoverLoggedOut(): Promise<Cluster> {
+  async function recoverLoggedOut(): Promise<Scenario> {
     const cluster = await withoutVoter()
     cluster.member(0).start()
     await cluster.runFor(5_000)

@@ -5,14 +5,14 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 /** After this time all members know who has which token, and there were few heartbeats. */
 const TOLD_MS = 200
 
 /** Returns the messages of one refresh, per member. */
 async function costOf(learners: number): Promise<number> {
-  const cluster = await Cluster.loggedIn({ members: 7, learners, real: false })
+  const cluster = await Scenario.loggedIn({ members: 7, learners, real: false })
   await cluster.runFor(2_000)
   const sent = cluster.world.network.counts.sent
 

@@ -4,18 +4,18 @@
 import { expect, test } from "vitest"
 
 import { randomIntBelow, seededRandom } from "../../src/core/base/random.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 /** The wall-clock time at the simulation's time 0. */
 const EPOCH_MS = 1_800_000_000_000
 
-async function closeLid(cluster: Cluster, at: number): Promise<void> {
+async function closeLid(cluster: Scenario, at: number): Promise<void> {
   await cluster.finish(cluster.at(at).suspend())
   cluster.member(at).sleep()
 }
 
 /** Returns true if a caller of this member gets a new token. */
-async function refreshes(cluster: Cluster, at: number): Promise<boolean> {
+async function refreshes(cluster: Scenario, at: number): Promise<boolean> {
   const before = cluster.at(at).token()?.generation ?? 0
   cluster.demand(at)
   return cluster
@@ -27,7 +27,7 @@ async function refreshes(cluster: Cluster, at: number): Promise<boolean> {
 }
 
 test("a laptop that alone votes reports that the other device carries on once it has run for ten seconds, and it does", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   const early = cluster.status(0).ifClosed
   const fromMs = (early?.from ?? 0) - EPOCH_MS
 
@@ -46,8 +46,8 @@ test("a laptop that alone votes reports that the other device carries on once it
 })
 
 test("of two devices the one that votes must not just vanish, and of three none is irreplaceable", async () => {
-  const two = await Cluster.loggedIn({ members: 1, learners: 1 })
-  const three = await Cluster.loggedIn()
+  const two = await Scenario.loggedIn({ members: 1, learners: 1 })
+  const three = await Scenario.loggedIn()
 
   const { id } = two.member(0)
   expect([0, 1].map((at) => two.status(at).irreplaceable)).toEqual([[id], [id]])
@@ -58,7 +58,7 @@ test("of two devices the one that votes must not just vanish, and of three none 
 })
 
 test("a device with only a witness beside it reports that no device would carry on", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.admit(0, "witness")
   await cluster.runFor(15_000)
 
@@ -75,7 +75,7 @@ test.each(Array.from({ length: 30 }, (_, seed) => seed))(
   async (seed) => {
     const random = seededRandom(seed)
     const upTo = (max: number): number => randomIntBelow(random, max + 1)
-    const cluster = await Cluster.loggedIn({
+    const cluster = await Scenario.loggedIn({
       members: [1, 3][upTo(1)] ?? 1,
       learners: upTo(2),
       real: false,

@@ -2,13 +2,13 @@
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const HOUR_MS = 3_600_000
 
 /** A device whose user has ended the login without success. */
-async function endedOffline(): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+async function endedOffline(): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1 })
   cluster.world.setRoute({ requestLost: 1 })
   const ended = cluster.at(0).revoke()
   await cluster.finish(ended)
@@ -53,7 +53,7 @@ test("if the user ends a second login before the server answers, both are ended 
 })
 
 test("a device that reaches no other one ends the login at the server at once", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   for (const other of [1, 2]) cluster.member(other).crash()
   await cluster.runFor(20_000)
 
@@ -72,8 +72,8 @@ test.each([
 ])(
   "after a new login at %s the old one is ended only if the new one survives that: %s",
   async (issuer, isEnded) => {
-    const settings = new Cluster().settings()
-    const spy = vi.spyOn(Cluster.prototype, "settings").mockReturnValue({ ...settings, issuer })
+    const settings = new Scenario().settings()
+    const spy = vi.spyOn(Scenario.prototype, "settings").mockReturnValue({ ...settings, issuer })
     onTestFinished(() => spy.mockRestore())
     const cluster = await endedOffline()
     // An imported login may be the old one.
@@ -95,8 +95,8 @@ test.each([
 )
 
 /** The second of two devices has ended the login without success. Only the first one votes. */
-async function endedOnLaptop(isCutOff: boolean): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+async function endedOnLaptop(isCutOff: boolean): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   await cluster.runFor(15_000)
   if (isCutOff) cluster.world.network.partition([])
   cluster.world.setRoute({ requestLost: 1 })
@@ -147,7 +147,7 @@ test.each(["is cut off", "has a silent connection"])(
 )
 
 test("a logout that is interrupted by a crash still reaches all devices and the server", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(5_000)
   const at = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
   const others = cluster.members.filter((_, index) => index !== at).map(({ id }) => id)

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest"
 
 import { describeStage } from "../../src/core/status/describe.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 /** How long members may still show a problem after the next token is there, in simulated ms. */
 const CLEARED_MS = 1_000
@@ -13,7 +13,7 @@ const TEN_MINUTES_MS = 600_000
  * Returns the time from the moment when the first member has the next token until no member shows a
  * problem.
  */
-async function clearing(cluster: Cluster, currentPair: string): Promise<number> {
+async function clearing(cluster: Scenario, currentPair: string): Promise<number> {
   await cluster.until(
     "somebody has the next token",
     () => cluster.heads().includes(currentPair),
@@ -23,7 +23,7 @@ async function clearing(cluster: Cluster, currentPair: string): Promise<number> 
 }
 
 test("every member leaves the stage connecting within a second of the next token", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   cluster.world.setRoute({ refused: 1 })
   await cluster.expire()
   for (const at of [0, 1, 2]) cluster.demand(at)
@@ -42,7 +42,7 @@ test("every member leaves the stage connecting within a second of the next token
 })
 
 test("if only an absent device has the newest token, the login is reported as stuck after ten minutes, with that device's name", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   cluster.demand(1)
   await cluster.until("the server has answered", () => cluster.world.server.counts.refreshes === 1)
   cluster.member(1).crash()
@@ -79,7 +79,7 @@ test("if only an absent device has the newest token, the login is reported as st
 })
 
 test("every member reports when a busy server will be asked again", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   cluster.world.server.setFaults({ throttled: true })
   await cluster.expire()
   cluster.demand(2)
@@ -96,7 +96,7 @@ test("every member reports when a busy server will be asked again", async () => 
 })
 
 test("two idle devices report that they have a quorum", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   await cluster.runFor(300_000)
 
   expect(cluster.stages()).toEqual(["ready", "ready"])
@@ -104,7 +104,7 @@ test("two idle devices report that they have a quorum", async () => {
 })
 
 test("a member without a quorum reports when it will look for one again", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   for (const at of [1, 2]) cluster.member(at).crash()
   await cluster.expire()
   cluster.demand(0)
@@ -117,7 +117,7 @@ test("a member without a quorum reports when it will look for one again", async 
 })
 
 test("after a recovery with a new login, the status asks for that login and not for the lost device", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, lifetimeSeconds: 600 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1, lifetimeSeconds: 600 })
   cluster.member(0).crashMachine()
   await cluster.runFor(5_000)
 
@@ -133,7 +133,7 @@ test("after a recovery with a new login, the status asks for that login and not 
 })
 
 test("a token's end is shown by the clock as it is set now", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   const leftMs = (): number => (cluster.status(0).expiresAt ?? 0) - cluster.member(0).wallMs()
   const before = leftMs()
 
@@ -143,7 +143,7 @@ test("a token's end is shown by the clock as it is set now", async () => {
 })
 
 test("a member that starts without a quorum lists every member, and who is unreachable", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.runFor(1_000)
   await cluster.admit(0)
   await cluster.admit(0)
@@ -164,7 +164,7 @@ test("a member that starts without a quorum lists every member, and who is unrea
 })
 
 test("a lock holder that lost power is shown as away, and the server is never blamed", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   const [holder = 0, other = 0] = [0, 1, 2].filter((at) => cluster.status(at).role !== "leader")
   cluster.world.network.setFaults({ silent: true })
   cluster.world.setRoute({ slowMs: 5_000 })
@@ -182,7 +182,7 @@ test("a lock holder that lost power is shown as away, and the server is never bl
 })
 
 test("an election that doesn't end is reported", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const causes: (string | null)[] = []
   cluster.at(0).subscribe((event) => event.type === "status" && causes.push(event.status.cause))
   cluster.world.network.setFaults({ loss: 1 })
@@ -196,7 +196,7 @@ test("an election that doesn't end is reported", async () => {
 test.each(["leader", "follower"])(
   "an idle %s that loses its last peer has no quorum, also if the third voter was off before it started",
   async (role) => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     for (const member of cluster.members) member.crash()
     for (const at of [0, 1]) cluster.member(at).start()
     await cluster.runFor(10_000)

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest"
 
 import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { releasedMembers } from "./released-member.ts"
 
 const OLD = (await releasedMembers()).find(({ version }) => version === "0.8.0")!
@@ -11,7 +11,7 @@ const OLD = (await releasedMembers()).find(({ version }) => version === "0.8.0")
 /** m0 is the only voter. */
 async function twoDevices() {
   const programs = [TODAY]
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, programs })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1, programs })
   await cluster.runFor(60_000)
   const open = async (at: number, program: MemberRelease): Promise<void> => {
     programs[0] = program

@@ -8,7 +8,7 @@ import type { RefreshParameters } from "../../src/core/oauth/types.ts"
 import { packageVersion } from "../../src/io/machine/version.ts"
 import { hasRefreshParameters } from "../../src/core/ports/crypto.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { releasedMembers } from "./released-member.ts"
 
 const TERMS = { parameters: [["resource", "https://api.example/"]] } as const
@@ -20,9 +20,9 @@ const released = await releasedMembers()
  * Makes a cluster of two members with today's program and one with the release, which is the last.
  * All have the login.
  */
-async function mixed(program: (typeof released)[number]): Promise<Cluster> {
+async function mixed(program: (typeof released)[number]): Promise<Scenario> {
   const programs = [TODAY]
-  const cluster = new Cluster({ programs })
+  const cluster = new Scenario({ programs })
   cluster.member(0).start()
   cluster.member(1).start()
   programs[0] = program
@@ -31,11 +31,11 @@ async function mixed(program: (typeof released)[number]): Promise<Cluster> {
   return cluster
 }
 
-async function loggedIn(cluster: Cluster, refreshParameters?: RefreshParameters): Promise<void> {
+async function loggedIn(cluster: Scenario, refreshParameters?: RefreshParameters): Promise<void> {
   await cluster.until("there is a leader", () =>
     cluster.running.every((one) => one.status().leader !== null),
   )
-  await cluster.login(0, refreshParameters)
+  await cluster.login(0, { terms: refreshParameters })
   await cluster.until("all have the login", () => cluster.all("1.1"))
   await cluster.until("it is on the disk", () => cluster.state(0).pair !== null)
 }
@@ -82,7 +82,7 @@ const withoutSecrets = released.filter(({ version }) => version === "0.1.0" || v
 
 test.each(withoutSecrets)("beside a device of $version a new login has no secret", async (old) => {
   const programs = [NEXT]
-  const cluster = new Cluster({ ...IDEMPOTENT, programs })
+  const cluster = new Scenario({ ...IDEMPOTENT, programs })
   cluster.member(0).start()
   cluster.member(1).start()
   programs[0] = old
@@ -99,7 +99,7 @@ test.each(withoutSecrets)(
   "a device of $version that joins later sends no refresh token of a login with a secret, and the others refresh it",
   async (old) => {
     const programs = [NEXT]
-    const cluster = new Cluster({ ...IDEMPOTENT, members: 2, programs })
+    const cluster = new Scenario({ ...IDEMPOTENT, members: 2, programs })
     for (const member of cluster.members) member.start()
     await loggedIn(cluster)
     programs[0] = old

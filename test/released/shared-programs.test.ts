@@ -11,7 +11,7 @@ import { allPlaceholdersForSecret } from "../../src/io/machine/compat/shared-key
 import { placeholderId } from "../../src/io/machine/keys/placeholders.ts"
 import { sharedPrograms } from "../../src/io/machine/keys/shared-programs.ts"
 import { directory } from "../session/profiles.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { releasedMembers } from "./released-member.ts"
 import { isBefore } from "./releases.ts"
 
@@ -48,7 +48,7 @@ const accepts = (clients: string, placeholder: string): boolean =>
 /** Starts a cluster of devices with these programs, and logs in. */
 async function clusterOf(programs: readonly MemberRelease[]) {
   const next = [TODAY]
-  const cluster = new Cluster({ programs: next })
+  const cluster = new Scenario({ programs: next })
   for (const [at, program] of programs.entries()) {
     next[0] = program
     cluster.member(at).start()

@@ -7,14 +7,14 @@ import {
   removeInvited,
 } from "../../src/session/devices/remove-invited.ts"
 import type { RemovalOptions } from "../../src/session/types.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 /**
  * The first device invites the second, which invites a third, which invites a fourth. Then the
  * second is removed.
  */
 async function removeSecond(options: RemovalOptions) {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   for (const inviter of [0, 1, 2]) {
     await cluster.admit(inviter)
     await cluster.runFor(5_000)
@@ -48,7 +48,7 @@ test("removing a device keeps the devices that it invited, and names them", asyn
 })
 
 test("if the log does not say who invited a device, the device is named, unless it is this one or should stay", async () => {
-  const cluster = await Cluster.loggedIn({ members: 3 })
+  const cluster = await Scenario.loggedIn({ members: 3 })
   await cluster.admit(0)
   await cluster.runFor(5_000)
   const [, founder, kept] = cluster.members.map(({ id }) => id)

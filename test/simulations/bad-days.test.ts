@@ -4,10 +4,10 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 test("a device that is restored from a time when it was alone can join again once the other device has recovered", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const [laptop, desk] = [0, 1]
   await cluster.runFor(1_000)
   const backup = cluster.member(laptop).disk.image()
@@ -38,7 +38,7 @@ test("a device that is restored from a time when it was alone can join again onc
 test.each(["owner-only", "witness"] as const)(
   "the only full member can recover after a restore, although two %s members have a quorum",
   async (capability) => {
-    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 3_600 })
+    const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: 3_600 })
     for (let count = 0; count < 2; count += 1) await cluster.admit(0, capability)
     await cluster.runFor(60_000)
     const backup = cluster.member(0).disk.image()
@@ -66,7 +66,7 @@ test.each(["owner-only", "witness"] as const)(
 )
 
 test("a device that was given up as lost and comes back alone ends no login, if the user had logged in again during the recovery", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   const [desk, laptop] = [0, 1]
   await cluster.runFor(5_000)
   cluster.member(desk).crashMachine()
@@ -97,7 +97,7 @@ test("a device that was given up as lost and comes back alone ends no login, if 
 })
 
 test("if a stolen device had the only vote, the other device can remove it and log in again", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   const [stolen, desk] = [0, 1]
   await cluster.runFor(5_000)
   cluster.member(stolen).crashMachine()

@@ -3,11 +3,7 @@
 
 import { describe, expect, test } from "vitest"
 
-import {
-  HOUR_MS,
-  Household,
-  type HouseholdOptions,
-} from "../../cluster/simulate/availability/household.ts"
+import { type DevicesOptions, HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { Apart } from "./storage-household.ts"
@@ -16,8 +12,12 @@ const MINUTE_MS = 60_000
 const GRACE = { type: "grace", windowSeconds: 30, answers: "same" } as const
 
 /** The laptop is on, and its token has expired. */
-async function expired(options: Partial<HouseholdOptions> = {}): Promise<Apart> {
-  const home = await Household.loggedIn({ invited: ["full"], hasStorageWitness: true, ...options })
+async function expired(options: Partial<DevicesOptions> = {}): Promise<Apart> {
+  const home = await Scenario.withDevices({
+    invited: ["full"],
+    hasStorageWitness: true,
+    ...options,
+  })
   const apart = new Apart(home)
   await home.runFor(2 * HOUR_MS)
   await apart.on(apart.laptop)

@@ -4,10 +4,9 @@
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { endpoint } from "../../cluster/simulate/world/endpoint.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
 import { CONFIRM_OPTIONAL_MS } from "../../src/core/refresh/timings.ts"
 import { Apart } from "./storage-household.ts"
 
@@ -67,7 +66,7 @@ describe("before a device reports that a login is needed", () => {
     const apart = await idleDesk()
     const { desk, home, laptop } = apart
     await deskLogsOut(apart)
-    await home.logIn(laptop)
+    await home.login(laptop)
     await laptopLeaves(apart)
     const { session } = desk.application
 
@@ -108,11 +107,11 @@ describe("a login", () => {
   test("follows one that the device hadn't heard of, and its confirmation writes nothing", async () => {
     const apart = await idleDesk()
     const { desk, home, laptop, storage } = apart
-    await home.logIn(laptop)
+    await home.login(laptop)
     await laptopLeaves(apart)
     const { writes } = storage.counts
 
-    await home.logIn(desk)
+    await home.login(desk)
 
     expect(await home.getToken(desk)).toMatchObject({ epoch: 3 })
     expect(storage.counts.writes - writes).toBe(1)
@@ -143,7 +142,7 @@ describe("a login", () => {
     })
     const login = desk.application.session.login({ progress: () => {} })
     await home.runFor(1_500)
-    await home.logIn(laptop)
+    await home.login(laptop)
     await home.runFor(2 * 60_000)
     expect(authorizes).toHaveBeenCalledOnce()
 
@@ -158,7 +157,7 @@ describe("a login", () => {
     const { desk, home, storage } = apart
     storage.callMs = 25_000
     const logIn = (): Promise<void> =>
-      expect(home.logIn(desk)).rejects.toMatchObject({ code: "NO_QUORUM" })
+      expect(home.login(desk)).rejects.toMatchObject({ code: "NO_QUORUM" })
 
     expect(await timeOf(apart, logIn)).toBe(30_000)
   })
@@ -220,7 +219,7 @@ test.for(["logout", "revoke"] as const)(
   async (command) => {
     const apart = await idleDesk()
     const { desk, home, laptop, storage } = apart
-    await home.logIn(laptop)
+    await home.login(laptop)
     await laptopLeaves(apart)
     storage.callMs = 3_000
 
@@ -338,7 +337,7 @@ describe("a device that catches up", () => {
     const { accessToken: rejected } = await home.getToken(desk)
     await apart.run(laptop, "logout", {})
     await home.runFor(10_000)
-    await home.logIn(laptop)
+    await home.login(laptop)
     const stages: string[] = []
     desk.application.shared.subscribe((event) => {
       if (event.type === "status") stages.push(event.status.stage)
@@ -361,7 +360,7 @@ describe("a device that catches up", () => {
   })
 
   test("from a peer reports a quorum only with that peer's newest token", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     const away = cluster.members.findIndex(({ id }) => id !== cluster.status(0).leader)
     const other = (away + 1) % 3
     cluster.member(away).crash()

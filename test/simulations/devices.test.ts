@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const ALL = [0, 1, 2]
 const ONCE = { posts: 1, refreshes: 1, sentTwice: 0, revoked: 0 }
@@ -12,14 +12,14 @@ const ONCE = { posts: 1, refreshes: 1, sentTwice: 0, revoked: 0 }
  * Runs until the server has handled the request of the given refresh. The response has not arrived
  * yet.
  */
-function judged(cluster: Cluster, refreshes = 1): Promise<number> {
+function judged(cluster: Scenario, refreshes = 1): Promise<number> {
   return cluster.until("the server has judged", () => {
     return cluster.world.server.counts.refreshes === refreshes
   })
 }
 
 test("A4: the timer, a rejected token and a forced refresh at the same time cause only one refresh", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   for (const at of ALL) cluster.at(at).used()
   const isDue = (): boolean => cluster.running.some((one) => one.status().holder !== null)
   await cluster.until("the timer of one is due", isDue, 600_000)
@@ -33,7 +33,7 @@ test("A4: the timer, a rejected token and a forced refresh at the same time caus
 })
 
 test("A5: two devices that need a token at the same moment send one request and get the same token", async () => {
-  const cluster = await Cluster.loggedIn({ members: 2 })
+  const cluster = await Scenario.loggedIn({ members: 2 })
   await cluster.expire()
 
   for (const at of [0, 1]) cluster.demand(at)
@@ -44,7 +44,7 @@ test("A5: two devices that need a token at the same moment send one request and 
 })
 
 test("A6: a device that is disconnected sends no refresh token and reports that it is connecting, and the others refresh once", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const [lonely, ...others] = cluster.members.map(({ id }) => id)
   cluster.world.network.partition([[lonely ?? ""], others])
   await cluster.expire()
@@ -62,7 +62,7 @@ test("A6: a device that is disconnected sends no refresh token and reports that 
 })
 
 test("A6: if two devices cannot reach each other, only the one that may vote refreshes, and the other sends nothing", async () => {
-  const cluster = await Cluster.loggedIn({ members: 2 })
+  const cluster = await Scenario.loggedIn({ members: 2 })
   cluster.world.network.partition(cluster.members.map(({ id }) => [id]))
   await cluster.expire()
   for (const at of [0, 1]) cluster.demand(at)
@@ -76,7 +76,7 @@ test("A6: if two devices cannot reach each other, only the one that may vote ref
 })
 
 test("B-1: a device whose refresh token is rejected waits for the pair of the device that was faster, and the login stays", async () => {
-  const cluster = await Cluster.loggedIn({ policy: { type: "reject" } })
+  const cluster = await Scenario.loggedIn({ policy: { type: "reject" } })
   const seen: string[] = []
   for (const one of cluster.running) {
     one.subscribe((event) => event.type === "status" && seen.push(event.status.stage))
@@ -102,7 +102,7 @@ test("B-1: a device whose refresh token is rejected waits for the pair of the de
 })
 
 test("B-2: a device without a network uses its token until that expires, and deletes nothing", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   cluster.world.setRoute({ refused: 1 })
   cluster.demand(0, true)
   await cluster.runFor(20_000)
@@ -118,7 +118,7 @@ test("B-2: a device without a network uses its token until that expires, and del
 })
 
 test("B-3: an unrelated change during a refresh does not lose the new pair", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.demand(1)
   await judged(cluster)
 
@@ -132,7 +132,7 @@ test("B-3: an unrelated change during a refresh does not lose the new pair", asy
 })
 
 test("C7: if the leader dies during another member's refresh, the new pair is not lost", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
   const holder = (leader + 1) % 3
   cluster.world.setRoute({ slowMs: 10_000 })
@@ -152,7 +152,7 @@ test("C7: if the leader dies during another member's refresh, the new pair is no
 })
 
 test("F1: a login that the server has revoked causes only one request of the whole cluster, even after restarts", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.world.server.revoke(1)
   await cluster.expire()
   for (const at of ALL) cluster.demand(at)
@@ -175,7 +175,7 @@ test("F1: a login that the server has revoked causes only one request of the who
 })
 
 test("F2: all members wait for the same Retry-After, and callers get the old token meanwhile", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.world.server.setFaults({ throttled: true })
   cluster.demand(0, true)
   await cluster.until("it was turned away", () =>
@@ -195,7 +195,7 @@ test("F2: all members wait for the same Retry-After, and callers get the old tok
 })
 
 test("G1: if the user logs out during a refresh, nobody uses the new pair", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.world.setRoute({ slowMs: 2_000 })
   cluster.demand(1)
   await judged(cluster)
@@ -209,7 +209,7 @@ test("G1: if the user logs out during a refresh, nobody uses the new pair", asyn
 })
 
 test("G2: a new login on one device replaces the old one on all devices without a restart", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.demand(1)
   await cluster.until("the old login refreshes", () => cluster.all("1.2"))
 

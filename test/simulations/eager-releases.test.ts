@@ -3,13 +3,17 @@
 import { expect, test } from "vitest"
 
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { releasedMembers } from "../released/released-member.ts"
 
 test.each([TODAY, ...(await releasedMembers())])(
   "an eager member resends its own in-doubt refresh only before 0.6.0 ($version)",
   async (program) => {
-    const cluster = await Cluster.loggedIn({ fallback: "eager", programs: [program] })
+    const cluster = await Scenario.loggedIn({
+      fallback: "eager",
+      lastResort: "ask",
+      programs: [program],
+    })
     const { server } = cluster.world
     server.setFaults({ failsAfterCommit: true })
     cluster.demand(0, true)

@@ -8,7 +8,7 @@ import type { Outage } from "../../cluster/simulate/world/server.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import { TokenSession } from "../../src/session/tokens/tokens.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const PAGE = { headers: [["content-type", "text/html"]], body: "<html>No</html>" } as const
 const STRICT: ReplayPolicy = { type: "strict" }
@@ -18,7 +18,7 @@ const grace = (windowSeconds: number, answers: "new" | "same"): ReplayPolicy => 
   answers,
 })
 
-interface Story extends ClusterOptions {
+interface Story extends ScenarioOptions {
   /** What the application on member 0 says about the server. */
   readonly declared?: ReplayPolicy
 }
@@ -33,7 +33,7 @@ async function during(outage: Outage, { declared, ...options }: Story = {}) {
   }
   const usual = { lifetimeSeconds: 3_600, lastResort: "resend", real: false } as const
   const watch = { ...IGNORE_ALL, leaves }
-  const cluster: Cluster = await Cluster.loggedIn({ ...usual, watch, ...options })
+  const cluster: Scenario = await Scenario.loggedIn({ ...usual, watch, ...options })
   if (declared !== undefined) {
     const provider = { settings: providerSettings(declared), clientSecret: null }
     await cluster.finish(cluster.at(0).run("introduce", { provider }))

@@ -3,7 +3,7 @@
 
 import { expect, onTestFinished, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 import { followToken } from "../../src/session/tokens/follow-token.ts"
 import { Apart } from "./storage-household.ts"

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import { loginAnswer } from "../../cluster/simulate/story/login.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
@@ -12,8 +12,8 @@ const HOUR_MS = 60 * MINUTE_MS
 /**
  * Member 0 logs in while it only guesses the time, seven hours ahead. So it tells no peer its time.
  */
-async function loginDatedAhead(options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ real: false, ...options })
+async function loginDatedAhead(options: ScenarioOptions = {}): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ real: false, ...options })
   cluster.member(0).crashMachine()
   cluster.member(0).jumpClock(7 * HOUR_MS)
   cluster.member(0).start()
@@ -24,7 +24,7 @@ async function loginDatedAhead(options: ClusterOptions = {}): Promise<Cluster> {
   return cluster
 }
 
-function leftMs(cluster: Cluster, at: number): number {
+function leftMs(cluster: Scenario, at: number): number {
   return (cluster.at(at).token()?.expiresAtMs ?? Infinity) - cluster.member(at).wallMs()
 }
 

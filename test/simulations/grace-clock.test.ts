@@ -4,10 +4,9 @@
 import { expect, test } from "vitest"
 
 import { loginAnswer } from "../../cluster/simulate/story/login.ts"
-import { StoryRecord } from "../../cluster/simulate/story/record.ts"
 import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { IGNORE_ALL, type WorldWatch } from "../../cluster/simulate/world/watch.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { releasedMembers } from "../released/released-member.ts"
 
 const policy = { type: "grace", windowSeconds: 30, answers: "same" } as const
@@ -19,18 +18,16 @@ const fastClock = { skewMs: 120_000, drift: 0, countsSleep: true }
  */
 async function correctedAfterTheWindow(program: MemberRelease) {
   const programs = [TODAY]
-  const record = new StoryRecord({ policy, lastResort: "ask", fallback: "proof" })
-  const cluster = new Cluster({
+  const cluster = new Scenario({
     members: 1,
     learners: 1,
     policy,
     programs,
-    watch: record,
+    lastResort: "ask",
     clocks: [fastClock, fastClock],
   })
   const { world } = cluster
   const [holder, peer] = [cluster.member(0), cluster.member(1)]
-  record.world = world
   for (const member of cluster.members) member.start()
   await cluster.runFor(1_000)
   const newTokens = () => loginAnswer(world.server.mint(cluster.nowMs), 600)
@@ -59,7 +56,7 @@ async function correctedAfterTheWindow(program: MemberRelease) {
   await cluster.runFor(30_000)
 
   expect(cluster.status(0).clockOffsetMs).toBeCloseTo(-fastClock.skewMs, -4)
-  return { revoked: world.server.counts.revoked, violations: record.violations }
+  return { revoked: world.server.counts.revoked, violations: cluster.violations }
 }
 
 const programs = [TODAY, ...(await releasedMembers())]
@@ -84,7 +81,7 @@ test("a resend that waits for the peers isn't sent after a sleep", async () => {
   const logged: WorldWatch["logged"] = (_member, _event, fields) => {
     isAsking ||= fields?.["verdict"] === "ask-peers" && fields["lock"] === "resend"
   }
-  const cluster = await Cluster.loggedIn({
+  const cluster = await Scenario.loggedIn({
     members: 1,
     learners: 1,
     policy,
@@ -123,7 +120,7 @@ test("a resend that is slow to prepare is sent while the window is open", async 
         },
       }),
   }
-  const cluster = await Cluster.loggedIn({ members: 1, policy, programs: [slow] })
+  const cluster = await Scenario.loggedIn({ members: 1, policy, programs: [slow] })
   cluster.world.setRoute({ replyLost: 1 })
   cluster.demand(0, true)
   await cluster.until("the server has the request", () => cluster.world.server.counts.posts === 1)

@@ -8,7 +8,7 @@ import { randomBetween, seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { pick } from "../../cluster/simulate/world/pick.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const grace = (windowSeconds: number, answers: "new" | "same" = "new"): ReplayPolicy => ({
   type: "grace",
@@ -22,14 +22,14 @@ interface Refused {
 }
 const NOTHING: Refused = { rejected: 0, revoked: 0 }
 
-async function expired(options: ClusterOptions): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, ...options })
+async function expired(options: ScenarioOptions): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1, ...options })
   await cluster.expire()
   return cluster
 }
 
 /** Starts a refresh at member 0. */
-async function ask(cluster: Cluster): Promise<void> {
+async function ask(cluster: Scenario): Promise<void> {
   cluster.demand(0)
   await new Promise((resolve) => setImmediate(resolve))
 }
@@ -38,7 +38,7 @@ async function ask(cluster: Cluster): Promise<void> {
  * Refreshes twice more. This works only if the members have the refresh token that the server
  * accepts next. @returns how often the server has rejected a request or revoked a login so far.
  */
-async function refreshed(cluster: Cluster): Promise<Refused> {
+async function refreshed(cluster: Scenario): Promise<Refused> {
   for (let round = 0; round < 2; round += 1) {
     await cluster.expire()
     await cluster.runFor(160_000)
@@ -179,7 +179,7 @@ test.each([30, 600])(
 )
 
 test("a restarted machine does not know whether a grace window is still open, so it does not send the token again", async () => {
-  const cluster = await expired({ policy: grace(600) })
+  const cluster = await expired({ policy: grace(600), lastResort: "ask" })
   cluster.world.setRoute({ slowMs: 5_000 })
   await ask(cluster)
   await cluster.until("the server has it", () => cluster.world.server.counts.refreshes === 1)
@@ -245,7 +245,7 @@ test("under reject, a rejection of the second request does not end the wait for 
 test.each(["before", "after"])(
   "a refresh worker that outlives its application doesn't repeat the request of a login that has ended (started again %s the new login)",
   async (when) => {
-    const cluster = await Cluster.loggedIn({ policy: grace(30), lifetimeSeconds: 3_600 })
+    const cluster = await Scenario.loggedIn({ policy: grace(30), lifetimeSeconds: 3_600 })
     const { world } = cluster
     world.setRoute({ replyLost: 1 })
     cluster.demand(0)

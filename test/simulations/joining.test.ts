@@ -3,13 +3,13 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 
 /** The third device is invited by the device `inviter`, so long after the second one joined. */
-async function joined(laterMs: number, inviter: number): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 36_000, real: false })
+async function joined(laterMs: number, inviter: number): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: 36_000, real: false })
   await cluster.admit(0)
   await cluster.until("the second device has the token", () => cluster.all("1.1"))
   await cluster.runFor(laterMs)

@@ -3,13 +3,13 @@
 import { expect, test } from "vitest"
 
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 
 test("a member that sleeps unnoticed does not keep the time of a message that waited for it", async () => {
   const sentAtMs: number[] = []
-  const cluster: Cluster = new Cluster({
+  const cluster: Scenario = new Scenario({
     clocks: Array.from({ length: 3 }, () => ({ skewMs: 0, drift: 0, countsSleep: true })),
     watch: { ...IGNORE_ALL, leaves: () => void sentAtMs.push(cluster.nowMs) },
   })
@@ -36,7 +36,7 @@ test("a member that sleeps unnoticed does not keep the time of a message that wa
 test.for(["never hears", "hears late"])(
   "a member that %s of its sleep does not serve a token by the time of an old message",
   async (when) => {
-    const cluster = new Cluster({
+    const cluster = new Scenario({
       clocks: Array.from({ length: 3 }, () => ({ skewMs: 0, drift: 0, countsSleep: true })),
     })
     for (const member of cluster.members) member.start()
@@ -63,7 +63,7 @@ test.for(["never hears", "hears late"])(
 
 test("a member stops asking two peers whose times differ", async () => {
   let surveys = 0
-  const cluster = new Cluster({
+  const cluster = new Scenario({
     lifetimeSeconds: 200_000,
     clocks: [0.0025, -0.0025, 0].map((drift) => ({ skewMs: 0, drift, countsSleep: true })),
     watch: {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { Apart } from "./storage-household.ts"
 
 test("a logout during an outage of the storage reaches it afterwards", async () => {

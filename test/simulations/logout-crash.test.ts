@@ -2,12 +2,12 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 test.each([1, 2, 3, 4])(
   "a sole voter that has reported a logout keeps it, if it crashes at write %i",
   async (nth) => {
-    const cluster = await Cluster.loggedIn({ members: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1 })
     await cluster.runFor(60_000)
     const member = cluster.member(0)
     const coordinator = cluster.at(0)

@@ -12,13 +12,13 @@ import {
   type SimulatedMember,
   type WorldWatch,
 } from "../../cluster/simulate/world/watch.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 
 /** Members join one after the other, each in a container on the machine with its name. */
-function joined(...machines: readonly string[]): Promise<Cluster> {
+function joined(...machines: readonly string[]): Promise<Scenario> {
   return joinedAt(
     machines,
     machines.map(() => null),
@@ -29,8 +29,8 @@ async function joinedAt(
   machines: readonly string[],
   starts: readonly (number | null)[],
   watch: WorldWatch = IGNORE_ALL,
-): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({
+): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({
     members: 1,
     machines,
     starts,
@@ -214,7 +214,7 @@ test("if all machines but one fall asleep with all their members, the remaining 
 
 // Found by seed 9100142. The checks that follow in a story need the members awake.
 test("a story wakes its machines even if the last one has no member left that could refresh", async () => {
-  const { members, world } = await Cluster.loggedIn({ real: false })
+  const { members, world } = await Scenario.loggedIn({ real: false })
   const notes: string[] = []
   const circle = { counts: () => notes.length === 0, isFull: () => true }
   const note = (line: string): void => void notes.push(line)

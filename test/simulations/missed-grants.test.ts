@@ -3,7 +3,7 @@
 import { expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { Apart } from "./storage-household.ts"
 
 async function paired(): Promise<Apart> {
@@ -54,7 +54,7 @@ test.each([
   const apart = await paired()
   const { desk, home, laptop } = apart
   await apart.open(desk)
-  await home.logIn(desk)
+  await home.login(desk)
   const stolen = when === "before" ? laptop : await home.invite(desk, "full")
 
   expect(await removeStolen(apart, stolen)).toBe(expected)
@@ -86,7 +86,7 @@ test.each([37_000, 74_000, 111_000])(
     laptop.member.offline = true
     await apart.run(laptop, "revoke", {})
     await apart.open(desk)
-    const family = await home.logIn(desk)
+    const { family: family } = await home.login(desk)
     await home.runFor(outageMs)
 
     laptop.member.offline = false

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { releasedMembers } from "../released/released-member.ts"
 import { isBefore } from "../released/releases.ts"
 
@@ -17,8 +17,8 @@ async function joined(
   program: (typeof released)[number],
   machines: readonly string[],
   starts: readonly number[],
-): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({
+): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({
     members: 1,
     lifetimeSeconds: 360_000,
     real: false,
@@ -42,7 +42,7 @@ async function joined(
 }
 
 /** The machine of the leader sleeps for a minute. */
-async function nextLeader(cluster: Cluster): Promise<void> {
+async function nextLeader(cluster: Scenario): Promise<void> {
   const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
   await cluster.finish(cluster.at(leader).suspend())
   cluster.member(leader).sleep()

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import { surviveOutage } from "../../cluster/simulate/story/outage.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const STRICT = { policy: { type: "strict" }, lifetimeSeconds: 120 } as const
 
@@ -45,7 +45,11 @@ test.each([
 test.each([{ type: "confirm" }, { type: "grace", windowSeconds: 1_800, answers: "new" }] as const)(
   "answers that are lost for five minutes cost no login if the server accepts the token again: %o",
   async (policy) => {
-    const cluster = await Cluster.loggedIn({ policy, lastResort: "resend", lifetimeSeconds: 3_600 })
+    const cluster = await Scenario.loggedIn({
+      policy,
+      lastResort: "resend",
+      lifetimeSeconds: 3_600,
+    })
     cluster.world.setRoute({ replyLost: 1 })
     cluster.demand(0)
     await cluster.runFor(300_000)
@@ -66,7 +70,7 @@ test("if a response was lost permanently, one login brings everybody back", asyn
 // Only the holder of the refresh lock may send again, and it has no callers of its own after a
 // restart.
 test("a device that needs a token wakes the one that may send again", async () => {
-  const cluster = await Cluster.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
+  const cluster = await Scenario.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
   cluster.world.setRoute({ requestLost: 1 })
   cluster.demand(0)
   await cluster.runFor(1_000)
@@ -81,8 +85,8 @@ test("a device that needs a token wakes the one that may send again", async () =
 })
 
 /** Member 0 gets no response to a refresh. Then the server refuses all connections for an hour. */
-async function serverGoesDown(options: ClusterOptions): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ ...options, lifetimeSeconds: 300 })
+async function serverGoesDown(options: ScenarioOptions): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ ...options, lifetimeSeconds: 300 })
   cluster.world.setRoute({ requestLost: 1 })
   cluster.demand(0)
   await cluster.until("in doubt", () => cluster.status(0).inDoubtSince !== null, 300_000)

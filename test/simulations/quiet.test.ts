@@ -4,18 +4,23 @@
 import { expect, test } from "vitest"
 
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
+import { NO_KEEP_ALIVE, NO_SUBSCRIBER } from "../helpers/without-timers.ts"
 
 const HOUR = 3_600_000
 const ROUNDS = 12
 
 interface Counted {
-  readonly cluster: Cluster
+  readonly cluster: Scenario
   /** How many messages Raft has sent so far. */
   readonly raft: () => number
 }
 
-async function counted(members: number, learners = 0): Promise<Counted> {
+async function counted(
+  members: number,
+  learners = 0,
+  options: ScenarioOptions = {},
+): Promise<Counted> {
   let raft = 0
   const watch = {
     ...IGNORE_ALL,
@@ -23,10 +28,11 @@ async function counted(members: number, learners = 0): Promise<Counted> {
       if (type === "raft") raft += 1
     },
   }
-  const cluster = await Cluster.loggedIn({
+  const cluster = await Scenario.loggedIn({
     members,
     learners,
     lifetimeSeconds: 3_600,
+    ...options,
     real: false,
     watch,
   })
@@ -34,13 +40,13 @@ async function counted(members: number, learners = 0): Promise<Counted> {
   return { cluster, raft: () => raft }
 }
 
-const leaderOf = ({ members, running }: Cluster): number => {
+const leaderOf = ({ members, running }: Scenario): number => {
   const { leader } = running[0]?.status() ?? { leader: null }
   return members.findIndex(({ id }) => id === leader)
 }
 
 test("an idle cluster of five sends nothing, has no timer and reports that it is ready", async () => {
-  const { cluster, raft } = await counted(5)
+  const { cluster, raft } = await counted(5, 0, NO_SUBSCRIBER)
   const before = raft()
 
   expect(cluster.world.scheduler.nextAtMs()).toBeNull()
@@ -52,7 +58,7 @@ test("an idle cluster of five sends nothing, has no timer and reports that it is
 })
 
 test("a restored member that waits for the others is idle once its token has expired", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, ...NO_KEEP_ALIVE })
   await cluster.runFor(1_000)
   const backup = cluster.member(0).disk.image()
   await cluster.admit(0)
@@ -91,8 +97,8 @@ test("a refresh in a cluster of five takes at most 150 messages, and then the cl
  * in ms.
  */
 async function waits(
-  away: (cluster: Cluster, leader: number) => void,
-  back: (cluster: Cluster, leader: number) => void,
+  away: (cluster: Scenario, leader: number) => void,
+  back: (cluster: Scenario, leader: number) => void,
 ) {
   const { cluster } = await counted(5)
   const late: number[] = []
@@ -108,7 +114,7 @@ async function waits(
   return late.toSorted((a, b) => a - b)
 }
 
-async function refresh(cluster: Cluster): Promise<number> {
+async function refresh(cluster: Scenario): Promise<number> {
   const [one] = cluster.running
   const generation = one?.token()?.generation ?? 0
   const at = cluster.members.findIndex(({ coordinator }) => coordinator === one)

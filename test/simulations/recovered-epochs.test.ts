@@ -2,14 +2,14 @@
 
 import { expect, test } from "vitest"
 
-import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { refreshTokenOf } from "../../cluster/simulate/world/server.ts"
 
 const votes = (device: Device): boolean =>
   device.status().members.some(({ role, self }) => self && role === "voter")
 
-async function start(home: Household, device: Device): Promise<void> {
+async function start(home: Scenario, device: Device): Promise<void> {
   await home.finish(device.start())
   // A device that was admitted again has a new ID.
   for (const _ of [1, 2, 3]) {
@@ -19,18 +19,18 @@ async function start(home: Household, device: Device): Promise<void> {
 }
 
 test("gets the new login, although the old log had a higher epoch", async () => {
-  const home = await Household.loggedIn({ invited: ["full"] })
+  const home = await Scenario.withDevices({ invited: ["full"] })
   const desk = home.devices.find(votes)!
   const laptop = home.devices.find((one) => one !== desk)!
   laptop.losePower()
   await home.finish(desk.application.shared.run("logout", {}))
-  await home.logIn(desk)
+  await home.login(desk)
   await home.runFor(60_000)
   desk.losePower()
   await start(home, laptop)
   await home.finish(laptop.application.shared.run("recover", { preview: false, newLogin: true }))
   await home.runFor(20_000)
-  await home.logIn(laptop)
+  await home.login(laptop)
   await home.runFor(2 * HOUR_MS)
 
   await start(home, desk)
@@ -40,7 +40,7 @@ test("gets the new login, although the old log had a higher epoch", async () => 
 })
 
 test("can take over its old lock, although a new login has repeated that refresh token", async () => {
-  const home = await Household.loggedIn({ invited: ["full", "full"] })
+  const home = await Scenario.withDevices({ invited: ["full", "full"] })
   const [desk, lost, laptop] = home.devices as [Device, Device, Device]
   const { accessToken } = await home.getToken(laptop)
   home.world.setRoute({ requestLost: 1 })

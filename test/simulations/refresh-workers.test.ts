@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 test("a leader that asked for a refresh lock while it was disconnected can refresh later", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const { members, world } = cluster
   const lead = members.findIndex(({ id }) => id === cluster.status(0).leader)
   const others = members.filter(({ at }) => at !== lead)

@@ -6,14 +6,14 @@ import { describe, expect, test } from "vitest"
 import { apiOf, simulatedServer } from "../../cluster/simulate/world/server.ts"
 import type { TokenTarget } from "../../src/core/oauth/targets.ts"
 import { tokenFor } from "../../src/core/ports/coordinator.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { Apart } from "./storage-household.ts"
 
 const HOUR_MS = 3_600_000
 const LIFE_SECONDS = 600
 
 /** Users use each device every minute for `ms`, and nobody forces a refresh. */
-async function useFor(cluster: Cluster, ms: number): Promise<void> {
+async function useFor(cluster: Scenario, ms: number): Promise<void> {
   const endMs = cluster.nowMs + ms
   while (cluster.nowMs < endMs) {
     for (const at of cluster.members.keys()) {
@@ -26,7 +26,7 @@ async function useFor(cluster: Cluster, ms: number): Promise<void> {
 
 describe("a server that rejects a network", () => {
   test("a login that is used in a rejected network causes ten requests, then one a day, and continues in another network", async () => {
-    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: LIFE_SECONDS })
+    const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["cafe1"] })
     cluster.member(0).place = "cafe1"
@@ -47,7 +47,7 @@ describe("a server that rejects a network", () => {
   })
 
   test("rejections are still counted after every device has restarted", async () => {
-    const cluster = await Cluster.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
+    const cluster = await Scenario.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["home1"] })
 
@@ -65,7 +65,7 @@ describe("a server that rejects a network", () => {
   })
 
   test("a device in another network refreshes at once for the devices that are rejected", async () => {
-    const cluster = await Cluster.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
+    const cluster = await Scenario.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["cafe1"] })
     for (const at of [0, 1]) cluster.member(at).place = "cafe1"
@@ -120,7 +120,7 @@ describe("a server that rejects a network", () => {
   })
 
   test("a local fallback is retried after a minute", async () => {
-    const cluster = await Cluster.loggedIn({ policy: { type: "multi-use" } })
+    const cluster = await Scenario.loggedIn({ policy: { type: "multi-use" } })
     const { server } = cluster.world
     for (const at of [1, 2]) cluster.member(at).crashMachine()
     server.setFaults({ refusedPlaces: ["home1"] })
@@ -132,7 +132,7 @@ describe("a server that rejects a network", () => {
   })
 
   test("a user can force another attempt after the access token has expired", async () => {
-    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: LIFE_SECONDS })
+    const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: LIFE_SECONDS })
     const { server } = cluster.world
     server.setFaults({ refusedPlaces: ["home1"] })
     await useFor(cluster, 12 * HOUR_MS)
@@ -146,7 +146,7 @@ describe("a server that rejects a network", () => {
 })
 
 test("a server that gives no new token before the last one expires rejects one refresh, and none after that", async () => {
-  const cluster = await Cluster.loggedIn({ members: 2, lifetimeSeconds: LIFE_SECONDS })
+  const cluster = await Scenario.loggedIn({ members: 2, lifetimeSeconds: LIFE_SECONDS })
   const { server } = cluster.world
   server.setFaults({ refusesEarly: true })
 
@@ -159,8 +159,8 @@ test("a server that gives no new token before the last one expires rejects one r
 
 test("a server that gives no early token serves every API in turn, however often one of them is used", async () => {
   const apis = [{ resource: "https://notes.example" }, { resource: "https://photos.example" }]
-  const cluster = await Cluster.loggedIn({ members: 2, lifetimeSeconds: LIFE_SECONDS })
-  await cluster.login(0, { parameters: [] }, apis)
+  const cluster = await Scenario.loggedIn({ members: 2, lifetimeSeconds: LIFE_SECONDS })
+  await cluster.login(0, { targets: apis })
   await cluster.until("all have the login", () => cluster.all("2.1"))
   cluster.world.server.setFaults({ refusesEarly: true })
   const has = (target: TokenTarget): boolean =>
@@ -176,7 +176,7 @@ test("a server that gives no early token serves every API in turn, however often
 })
 
 test("a rate limit with an unknown error code does not end the login", async () => {
-  const cluster = await Cluster.loggedIn({ members: 2, lifetimeSeconds: LIFE_SECONDS })
+  const cluster = await Scenario.loggedIn({ members: 2, lifetimeSeconds: LIFE_SECONDS })
   const { server } = cluster.world
   server.setFaults({ isLimited: true })
   await useFor(cluster, HOUR_MS)
@@ -205,8 +205,9 @@ test("the simulated server keeps a refresh token valid if it rejects it because 
 
 describe("a takeover after the server has rejected the login permanently", () => {
   /** The server rejects the refresh token permanently. Only one device has sent it. */
-  async function ended(): Promise<Cluster> {
-    const cluster = await Cluster.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
+  async function ended(): Promise<Scenario> {
+    const cluster = await Scenario.loggedIn({ members: 3, lifetimeSeconds: LIFE_SECONDS })
+    cluster.waive(7, "the server rejects a token that it still counts as valid")
     cluster.world.server.setFaults({ isWrong: true })
     cluster.demand(0)
     await cluster.until("all know", () =>

@@ -6,13 +6,13 @@ import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { REQUEST_LIFE_MS } from "../../src/core/refresh/timings.ts"
 import { losing } from "../helpers/lossy-release.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 
 test("a restored sole voter does not send a token that its backup had only in the journal", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const member = cluster.member(0)
   const { counts } = cluster.world.server
   cluster.demand(0, true)
@@ -39,7 +39,7 @@ test("a restored sole voter does not send a token that its backup had only in th
 test("a member that crashes right after it has applied a logout does not serve the token again", async () => {
   // The notices are lost, so the others learn of the logout from the log.
   const lossy = losing((_, message) => message.type === "logout")
-  const cluster = await Cluster.loggedIn({ members: 3, programs: [lossy] })
+  const cluster = await Scenario.loggedIn({ members: 3, programs: [lossy] })
   await cluster.runFor(MINUTE_MS)
   const other = cluster.member(1)
   cluster.world.ask(() => cluster.at(0).logout())
@@ -57,13 +57,13 @@ test("a member that crashes right after it has applied a logout does not serve t
 test("a token that an idempotent server has kept is not used for another API while a duplicate may arrive", async () => {
   const notes = { resource: "https://notes.example" }
   const sentAtMs: number[] = []
-  const cluster: Cluster = await Cluster.loggedIn({
+  const cluster: Scenario = await Scenario.loggedIn({
     members: 1,
     policy: { type: "idempotent" },
     lastResort: "resend",
     watch: { ...IGNORE_ALL, leaves: () => void sentAtMs.push(cluster.nowMs) },
   })
-  await cluster.login(0, { parameters: [] }, [notes])
+  await cluster.login(0, { targets: [notes] })
   const { server } = cluster.world
   server.setFaults({ keepsToken: true })
   cluster.world.setRoute({ requestLost: 1 })
@@ -84,7 +84,7 @@ test("a token that an idempotent server has kept is not used for another API whi
 })
 
 test("a read-only member that had to postpone its snapshot restarts with the newest token", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const reader = await cluster.admit(0, "owner-only")
   await cluster.runFor(MINUTE_MS)
   await cluster.finish(cluster.at(0).run("harden", { preview: false }))
@@ -109,7 +109,7 @@ test("a read-only member that had to postpone its snapshot restarts with the new
 })
 
 test("a member whose removal is not complete restarts with the newest token", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(MINUTE_MS)
   const removed = [0, 1, 2].find((at) => cluster.status(at).role !== "leader") ?? 0
   const others = [0, 1, 2].filter((at) => at !== removed)
@@ -136,7 +136,11 @@ test("a member whose removal is not complete restarts with the newest token", as
 test.each([100, 20_000])(
   "a learner resolves its in-doubt refresh although all messages are lost for %i ms after a sleep",
   async (lossMs) => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1, policy: { type: "confirm" } })
+    const cluster = await Scenario.loggedIn({
+      members: 1,
+      learners: 1,
+      policy: { type: "confirm" },
+    })
     const [learner, { network }] = [cluster.member(1), cluster.world]
     cluster.world.setRoute({ requestLost: 1 })
     cluster.demand(1, true)
@@ -171,7 +175,7 @@ test.each([
 ] as const)(
   "a restored sole full member does not lead from its old log beside a member that is %s (%s)",
   async (capability, sign) => {
-    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 3_600, real: false })
+    const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: 3_600, real: false })
     const other = await cluster.admit(0, capability)
     await cluster.runFor(MINUTE_MS)
     const backup = cluster.member(0).disk.image()
@@ -204,7 +208,7 @@ test.each([
 test.each(["detected", "moved"] as const)(
   "a restored member that knows only a witness is readmitted by a full member that joined later (%s)",
   async (sign) => {
-    const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 3_600, real: false })
+    const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: 3_600, real: false })
     await cluster.admit(0, "witness")
     await cluster.runFor(MINUTE_MS)
     const backup = cluster.member(0).disk.image()
@@ -226,7 +230,7 @@ test.each([{ type: "strict" }, { type: "confirm" }] as const)(
   "after a lost request without the lock, a restart does not shorten the wait between resends: $type",
   async (policy) => {
     const sentAtMs: number[] = []
-    const cluster: Cluster = await Cluster.loggedIn({
+    const cluster: Scenario = await Scenario.loggedIn({
       members: 1,
       learners: 1,
       policy,
@@ -265,7 +269,7 @@ test.each([{ type: "strict" }, { type: "confirm" }] as const)(
 test.each([0, 2, 5, 500])(
   "of eager members that reach each other without a quorum, only one sends (%i ms apart)",
   async (apartMs) => {
-    const cluster = await Cluster.loggedIn({ members: 5, learners: 1, fallback: "eager" })
+    const cluster = await Scenario.loggedIn({ members: 5, learners: 1, fallback: "eager" })
     for (const at of [0, 1, 2]) cluster.member(at).crashMachine()
     await cluster.runFor(MINUTE_MS)
 
@@ -286,7 +290,7 @@ test.each([0, 2, 5, 500])(
 )
 
 test("a read-only member reports the missing quorum, although full members could refresh alone", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "multi-use" } })
+  const cluster = await Scenario.loggedIn({ members: 1, policy: { type: "multi-use" } })
   const reader = await cluster.admit(0, "owner-only")
   await cluster.runFor(MINUTE_MS)
   cluster.member(0).crashMachine()
@@ -301,7 +305,7 @@ test("a read-only member reports the missing quorum, although full members could
 test("an idle member catches up if it has missed both the admission and the election of its leader", async () => {
   let deaf: string | null = null
   const programs = [losing((to) => to === deaf)]
-  const cluster = await Cluster.loggedIn({
+  const cluster = await Scenario.loggedIn({
     members: 1,
     learners: 1,
     lifetimeSeconds: 7_200,
@@ -323,7 +327,7 @@ test("an idle member catches up if it has missed both the admission and the elec
 })
 
 test("a takeover that waits for the quorum doesn't apply to a new login", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const { network, server } = cluster.world
   cluster.demand(0, true)
   await cluster.until("the others keep the previous pair", () => cluster.all("1.2"))
@@ -344,7 +348,7 @@ test("a takeover that waits for the quorum doesn't apply to a new login", async 
 test.each([0, 1, 2])(
   "a login on member %i follows a logout that is being committed",
   async (at) => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     const leader = cluster.members.findIndex((_, one) => cluster.status(one).role === "leader")
 
     const logout = cluster.at(leader).run("logout", {})
@@ -359,7 +363,7 @@ test.each([0, 1, 2])(
 test.each([false, true])(
   "a waiting login doesn't undo a later logout (after a first logout: %s)",
   async (isSecond) => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     const others = cluster.members.slice(1)
     for (const member of others) member.crash()
     await cluster.runFor(20_000)
@@ -381,7 +385,7 @@ test.each([false, true])(
 )
 
 test("a member that inherits the only vote from a removed holder asks its peers first", async () => {
-  const cluster = await Cluster.loggedIn({
+  const cluster = await Scenario.loggedIn({
     members: 1,
     learners: 2,
     fallback: "eager",
@@ -407,7 +411,7 @@ test("a member that inherits the only vote from a removed holder asks its peers 
 })
 
 test("a member that has refreshed alone answers a rejection with its own pairs, not with the previous one", async () => {
-  const cluster = await Cluster.loggedIn({
+  const cluster = await Scenario.loggedIn({
     members: 1,
     learners: 1,
     policy: { type: "idempotent" },
@@ -431,7 +435,7 @@ test("a member that has refreshed alone answers a rejection with its own pairs, 
 })
 
 test("a late admission doesn't replace a device that has joined through another member", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 2 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 2 })
   const late = cluster.members.find((_, at) => cluster.status(at).role === "learner")!
   const { network } = cluster.world
   const device = cluster.world.arrive()

@@ -8,13 +8,13 @@ import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { TokenSession } from "../../src/session/tokens/tokens.ts"
 import type { GetTokenOptions } from "../../src/session/types.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE = 60_000
-const HOURLY: ClusterOptions = { lifetimeSeconds: 3_600, lastResort: "resend", real: false }
+const HOURLY: ScenarioOptions = { lifetimeSeconds: 3_600, lastResort: "resend", real: false }
 
 /** Starts a call at member 0. `ended` has its token or its error afterwards. */
-function call(cluster: Cluster, options: GetTokenOptions): { ended?: unknown } {
+function call(cluster: Scenario, options: GetTokenOptions): { ended?: unknown } {
   const clock = memberClock(cluster.world.scheduler)
   const result: { ended?: unknown } = {}
   const note = (ended: unknown) => (result.ended = ended)
@@ -23,20 +23,20 @@ function call(cluster: Cluster, options: GetTokenOptions): { ended?: unknown } {
 }
 
 /** With a declared `strict`, a refresh stays in doubt for as long as the token is valid. */
-async function strictCluster(): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn(HOURLY)
+async function strictCluster(): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn(HOURLY)
   const provider = { settings: providerSettings({ type: "strict" }), clientSecret: null }
   for (const one of cluster.running) await cluster.finish(one.run("introduce", { provider }))
   return cluster
 }
 
-const rejecting = (cluster: Cluster) => ({ rejected: cluster.at(0).token()?.accessToken })
-const banner = (cluster: Cluster) => describeStage(cluster.status(0))
-const offersTakeover = (cluster: Cluster) =>
+const rejecting = (cluster: Scenario) => ({ rejected: cluster.at(0).token()?.accessToken })
+const banner = (cluster: Scenario) => describeStage(cluster.status(0))
+const offersTakeover = (cluster: Scenario) =>
   advise(cluster.status(0)).steps.some(({ type }) => type === "take-over")
 
 describe.each([500, 502, 503, 504])("after a 401 and a single %i from a proxy", (status) => {
-  async function failedOnce(): Promise<Cluster> {
+  async function failedOnce(): Promise<Scenario> {
     const cluster = await strictCluster()
     cluster.world.server.setFaults({ outage: { status } })
     call(cluster, rejecting(cluster))
@@ -86,7 +86,7 @@ describe.each([500, 502, 503, 504])("after a 401 and a single %i from a proxy", 
 })
 
 describe("after a single 502 and no 401", () => {
-  async function failedOnce(cause: (cluster: Cluster) => unknown): Promise<Cluster> {
+  async function failedOnce(cause: (cluster: Scenario) => unknown): Promise<Scenario> {
     const cluster = await strictCluster()
     await cluster.runFor(10 * MINUTE)
     cluster.world.server.setFaults({ outage: { status: 502 } })
@@ -96,7 +96,7 @@ describe("after a single 502 and no 401", () => {
     return cluster
   }
 
-  test.each<[string, (cluster: Cluster) => unknown]>([
+  test.each<[string, (cluster: Scenario) => unknown]>([
     ["a wish for a longer life", (cluster) => call(cluster, { minTtlMs: 55 * MINUTE })],
     ["a removal", (cluster) => cluster.at(0).remove(cluster.member(2).id, false)],
   ])("%s leaves the token usable", async (_, cause) => {
@@ -128,7 +128,7 @@ test("no takeover is advised while the lock holder is away", async () => {
   expect(banner(cluster)).toMatchObject({ silent: false, action: expect.stringMatching(/^Open/) })
 })
 
-const OBSTACLES: Record<string, (cluster: Cluster) => void> = {
+const OBSTACLES: Record<string, (cluster: Scenario) => void> = {
   "no quorum": (cluster) => cluster.world.network.partition([]),
   "a slow server": (cluster) => cluster.world.setRoute({ slowMs: 100_000 }),
   "slow connections that fail": (cluster) =>
@@ -139,7 +139,7 @@ describe.each(Object.keys(OBSTACLES))("with %s", (obstacle) => {
   test.each(["rejected", "force", "minTtlMs"])(
     "a wait for %s is shown within 15 s",
     async (why) => {
-      const cluster = await Cluster.loggedIn(HOURLY)
+      const cluster = await Scenario.loggedIn(HOURLY)
       await cluster.runFor(10 * MINUTE)
       OBSTACLES[obstacle]?.(cluster)
       const options = { rejected: rejecting(cluster), force: { mode: "force" } as const }[why]
@@ -157,7 +157,7 @@ describe.each(Object.keys(OBSTACLES))("with %s", (obstacle) => {
 })
 
 test("a forced refresh that its caller has given up leaves the token usable", async () => {
-  const cluster = await Cluster.loggedIn(HOURLY)
+  const cluster = await Scenario.loggedIn(HOURLY)
   cluster.world.network.partition([])
   call(cluster, { mode: "force" })
   await cluster.runFor(MINUTE)
@@ -169,7 +169,7 @@ test.each([
   [{ policy: { type: "multi-use" } }, 2],
   [{ fallback: "eager" }, 1],
 ] as const)("without a quorum and with %o, a 401 leads to generation %i", async (options, next) => {
-  const cluster = await Cluster.loggedIn({ ...HOURLY, ...options })
+  const cluster = await Scenario.loggedIn({ ...HOURLY, ...options })
   cluster.world.network.partition([])
   call(cluster, rejecting(cluster))
   await cluster.runFor(25_000)

@@ -3,11 +3,11 @@
 
 import { describe, expect, test } from "vitest"
 
-import { Day, MINUTE_MS } from "../../cluster/simulate/story/day.ts"
+import { MINUTE_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { drawScenario, endsByAdvice } from "../../cluster/simulate/story/script.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { Capability } from "../../src/core/refresh/types.ts"
 import { hasMovedMark } from "../../src/member/membership/moved-mark.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
 
 interface Case {
   readonly policy: "strict" | "reject" | "multi-use"
@@ -36,7 +36,7 @@ const CLUSTERS: readonly Pick<Case, "before" | "after" | "areReplaced">[] = [
 ]
 
 async function restore({ after, areReplaced, before, login, policy, sign }: Case) {
-  const day = new Day(seededRandom(1), { policy: { type: policy }, lifetimeSeconds: 600 })
+  const day = drawScenario(seededRandom(1), { policy: { type: policy }, lifetimeSeconds: 600 })
   const first = day.member(0)
   const admit = async (capability: Capability) => {
     const member = day.world.arrive()
@@ -44,16 +44,16 @@ async function restore({ after, areReplaced, before, login, policy, sign }: Case
       member.enter(await one.admit({ ...member.newcomer, capability })),
     )
     member.start()
-    await day.run(MINUTE_MS)
+    await day.runFor(MINUTE_MS)
     return { capability, member }
   }
   first.start()
-  await day.run(5_000)
+  await day.runFor(5_000)
   if (login !== "none") await day.login(first)
   const known = []
   for (const capability of before) known.push(await admit(capability))
   if (login === "logged out") await day.ask(first, (one) => one.run("logout", {}))
-  await day.run(MINUTE_MS)
+  await day.runFor(MINUTE_MS)
   const backup = first.disk.image()
 
   if (login !== "valid") await day.login(first)
@@ -61,16 +61,16 @@ async function restore({ after, areReplaced, before, login, policy, sign }: Case
   for (const capability of after) unknown.push(await admit(capability))
   if (areReplaced) for (const { member } of known.splice(0)) await day.remove(first, member)
   await day.refresh(first)
-  await day.run(15 * MINUTE_MS)
+  await day.runFor(15 * MINUTE_MS)
   day.record.restore(first, backup, sign)
-  await day.run(1_000)
+  await day.runFor(1_000)
   first.start()
 
   // Without another full member, those that the backup lacks have to be invited again.
   const all = [...known, ...unknown]
   const hasFullPeer = all.some(({ capability }) => capability === "full")
   const users = (hasFullPeer ? all : known).filter(({ capability }) => capability !== "witness")
-  await day.endsByAdvice([first, ...users.map(({ member }) => member)])
+  await endsByAdvice(day, [first, ...users.map(({ member }) => member)])
   return day.world.server.counts
 }
 
@@ -91,7 +91,7 @@ describe.each(["strict", "reject", "multi-use"] as const)(
 test.each(["knows", "lacks"])(
   "recover names the full member with the newer log, which the backup %s",
   async (what) => {
-    const cluster = await Cluster.loggedIn({ members: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1 })
     const alone = cluster.member(0).disk.image()
     const peer = await cluster.admit(0)
     const backup = what === "knows" ? cluster.member(0).disk.image() : alone
@@ -112,8 +112,8 @@ test.each(["knows", "lacks"])(
 test.each([true, false])(
   "a backup of a login for several APIs needs consent at an idempotent server (detected: %s)",
   async (isDetected) => {
-    const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "idempotent" } })
-    await cluster.login(0, { parameters: [] }, [{ resource: "https://notes.example" }])
+    const cluster = await Scenario.loggedIn({ members: 1, policy: { type: "idempotent" } })
+    await cluster.login(0, { targets: [{ resource: "https://notes.example" }] })
     await cluster.runFor(MINUTE_MS)
     const backup = cluster.member(0).disk.image()
     await cluster.login(0)
@@ -132,7 +132,7 @@ test.each([true, false])(
 )
 
 test("an image without any sign sends nothing beside a peer that has only followed others since", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, lifetimeSeconds: 7_200 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1, lifetimeSeconds: 7_200 })
   await cluster.runFor(MINUTE_MS)
   const image = cluster.member(0).disk.image()
   cluster.member(1).crashMachine()
@@ -156,7 +156,7 @@ test("an image without any sign sends nothing beside a peer that has only follow
 test.each([false, true])(
   "a witness that joined after the backup doesn't block recover (hardened: %s)",
   async (isHardened) => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     await cluster.runFor(MINUTE_MS)
     if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
     await cluster.runFor(MINUTE_MS)
@@ -176,7 +176,7 @@ test.each([false, true])(
 )
 
 test("a moved device at a tolerant server listens for forgotten devices for a week", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "multi-use" } })
+  const cluster = await Scenario.loggedIn({ members: 1, policy: { type: "multi-use" } })
   const member = cluster.member(0)
   const listensAfter = async (days: number): Promise<boolean> => {
     member.crash()
@@ -198,7 +198,7 @@ test("a moved device at a tolerant server listens for forgotten devices for a we
 })
 
 test("a moved backup still believes a read-only member after a restart", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, policy: { type: "idempotent" } })
+  const cluster = await Scenario.loggedIn({ members: 1, policy: { type: "idempotent" } })
   const voter = cluster.member(0)
   const reader = cluster.member(await cluster.admit(0, "owner-only"))
   await cluster.runFor(60_000)

@@ -5,7 +5,7 @@ import { expect, test } from "vitest"
 import { ALL_ABSENCES, returningVoter } from "../../cluster/simulate/story/returning-voter.ts"
 import { IGNORE_ALL, type WorldWatch } from "../../cluster/simulate/world/watch.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 const PLANS = ALL_ABSENCES.flatMap(
@@ -29,7 +29,7 @@ test("a sole voter that was shown a newer pair waits for it, even after the peer
     ...IGNORE_ALL,
     message: (_from, _to, { type }) => void (hasShown ||= type === "show"),
   }
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, watch })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1, watch })
   const { counts } = cluster.world.server
   const [voter, other] = [cluster.member(0), cluster.member(1)]
   voter.crash()
@@ -54,7 +54,7 @@ test("a sole voter that was shown a newer pair waits for it, even after the peer
 })
 
 test("a sole voter waits for an absent peer only before its first refresh after a start", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   for (const member of cluster.members) member.crash()
   cluster.member(0).start()
   await cluster.runFor(MINUTE_MS)
@@ -70,7 +70,7 @@ test("a sole voter waits for an absent peer only before its first refresh after 
 })
 
 test("an eager member asks a peer that has no quorum either before it refreshes", async () => {
-  const cluster = await Cluster.loggedIn({ members: 5, fallback: "eager", lifetimeSeconds: 3_600 })
+  const cluster = await Scenario.loggedIn({ members: 5, fallback: "eager", lifetimeSeconds: 3_600 })
   const { network, server } = cluster.world
   for (const at of [2, 3, 4]) cluster.member(at).crash()
   network.partition(cluster.members.map(({ id }) => [id]))
@@ -89,7 +89,7 @@ test("an eager member asks a peer that has no quorum either before it refreshes"
 test.each(["keeps running", "restarts"])(
   "a sole voter waits for the open request of a connected peer that %s",
   async (peer) => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     const { server } = cluster.world
     cluster.member(0).crash()
     await cluster.runFor(20_000)

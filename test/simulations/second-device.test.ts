@@ -9,15 +9,21 @@ import {
   type Random,
   seededRandom,
 } from "../../src/core/base/random.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
+import { NO_SUBSCRIBER } from "../helpers/without-timers.ts"
 
 const MINUTE_MS = 60_000
 /** A caller must get its token within this time. */
 const SOON_MS = 2_000
 
 /** A login on one device, which lets the others join one after another. */
-async function joined(devices: number): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 36_000, real: false })
+async function joined(devices: number, options: ScenarioOptions = {}): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({
+    members: 1,
+    lifetimeSeconds: 36_000,
+    real: false,
+    ...options,
+  })
   for (let at = 1; at < devices; at += 1) {
     await cluster.admit(0)
     await cluster.until("it has the token", () => cluster.all("1.1"))
@@ -27,7 +33,7 @@ async function joined(devices: number): Promise<Cluster> {
 }
 
 /** The user either quits the program or closes the lid. */
-async function close(cluster: Cluster, at: number, random: Random): Promise<void> {
+async function close(cluster: Scenario, at: number, random: Random): Promise<void> {
   const member = cluster.member(at)
   if (random() < 0.5) {
     await cluster.at(at).close()
@@ -37,14 +43,14 @@ async function close(cluster: Cluster, at: number, random: Random): Promise<void
   member.sleep()
 }
 
-function open(cluster: Cluster, at: number): void {
+function open(cluster: Scenario, at: number): void {
   const member = cluster.member(at)
   if (member.asleep) member.wake()
   else member.start()
 }
 
 /** @returns how long the caller waited for a new token, in ms. */
-async function refresh(cluster: Cluster, at: number): Promise<number> {
+async function refresh(cluster: Scenario, at: number): Promise<number> {
   const one = cluster.at(at)
   const before = one.token()?.generation ?? 0
   cluster.demand(at, true)
@@ -122,7 +128,7 @@ test("if two of three devices are closed within a quarter of a second over a slo
 })
 
 test("a cluster of three devices is silent once all of them may vote", async () => {
-  const cluster = await joined(3)
+  const cluster = await joined(3, NO_SUBSCRIBER)
 
   expect(cluster.status(0).members.map(({ role }) => role)).toEqual(["voter", "voter", "voter"])
   expect(cluster.world.scheduler.nextAtMs()).toBeNull()

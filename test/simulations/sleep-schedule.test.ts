@@ -2,13 +2,13 @@
 
 import { describe, expect, test } from "vitest"
 
-import { Cluster } from "../helpers/simulated-cluster.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE = 60_000
 const DAY = 86_400_000
 
 test("a change of the network postpones nothing", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 300, real: false })
+  const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: 300, real: false })
   cluster.at(0).used()
   await cluster.runFor(170_000)
   cluster.at(0).resume()
@@ -18,16 +18,16 @@ test("a change of the network postpones nothing", async () => {
 })
 
 describe.each([false, true])("after a sleep (the monotonic clock counts it: %s)", (countsSleep) => {
-  async function woken(sleptMs: number): Promise<Cluster> {
+  async function woken(sleptMs: number): Promise<Scenario> {
     const clocks = [{ skewMs: 0, drift: 0, countsSleep }]
     const options = { members: 1, lifetimeSeconds: 3_600, clocks }
-    const cluster = await Cluster.loggedIn({ ...options, real: false })
+    const cluster = await Scenario.loggedIn({ ...options, real: false })
     cluster.at(0).used()
     await sleep(cluster, sleptMs)
     return cluster
   }
 
-  async function sleep(cluster: Cluster, ms: number): Promise<void> {
+  async function sleep(cluster: Scenario, ms: number): Promise<void> {
     cluster.member(0).sleep()
     await cluster.runFor(ms)
     cluster.member(0).wake()

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest"
 
 import { type MemberRelease, TODAY } from "../../cluster/simulate/world/member-release.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 /** Longer than any wait for a peer. */
@@ -12,7 +12,7 @@ const LOADING_MS = MINUTE_MS
 const DAY_MS = 86_400_000
 
 /** A cluster whose members need {@link LOADING_MS} to start their network again. */
-async function slowToRestart(options: ClusterOptions): Promise<Cluster> {
+async function slowToRestart(options: ScenarioOptions): Promise<Scenario> {
   let isSlow = false
   const program: MemberRelease = {
     ...TODAY,
@@ -30,7 +30,7 @@ async function slowToRestart(options: ClusterOptions): Promise<Cluster> {
       })
     },
   }
-  const cluster = await Cluster.loggedIn({
+  const cluster = await Scenario.loggedIn({
     lifetimeSeconds: 3_600,
     ...options,
     programs: [program],
@@ -40,7 +40,7 @@ async function slowToRestart(options: ClusterOptions): Promise<Cluster> {
   return cluster
 }
 
-async function voterMissesRefresh(cluster: Cluster): Promise<void> {
+async function voterMissesRefresh(cluster: Scenario): Promise<void> {
   cluster.member(0).crash()
   await cluster.runFor(10_000)
   await cluster.at(1).takeOver(false)

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { describeStage, type StageDescription } from "../../src/core/status/describe.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Apart } from "./storage-household.ts"
@@ -14,7 +14,7 @@ const bannerOf = (device: Device): StageDescription =>
 const onWrite = (error: StorageError) => (call: string) => (call === "write" ? error : null)
 
 /** Collects each change of the banner, with its second. Only events draw it. */
-function watch(home: Household, device: Device): readonly string[] {
+function watch(home: Scenario, device: Device): readonly string[] {
   const shown: string[] = []
   const fromMs = home.nowMs
   let last = "nothing"
@@ -51,7 +51,7 @@ test.each([0, 600_000])(
 )
 
 test("a healthy failover shows nothing", async () => {
-  const home = await Household.loggedIn({ invited: ["full", "full"] })
+  const home = await Scenario.withDevices({ invited: ["full", "full"] })
   const leader = home.devices.find((one) => one.status().role === "leader")
   const survivors = home.devices.filter((one) => one !== leader)
   const shown = survivors.map((one) => watch(home, one))
@@ -121,8 +121,8 @@ test("a storage that refuses each write is reported steadily", async () => {
   expect(laptop.status()).toMatchObject({ stage: "ready", storageWitness: "ok" })
 })
 
-async function lastOfThree(before?: (home: Household, last: Device) => Promise<unknown>) {
-  const home = await Household.loggedIn({ invited: ["full", "full"] })
+async function lastOfThree(before?: (home: Scenario, last: Device) => Promise<unknown>) {
+  const home = await Scenario.withDevices({ invited: ["full", "full"] })
   const [last] = home.devices as [Device]
   await before?.(home, last)
   for (const one of home.devices) one.losePower()
@@ -166,7 +166,7 @@ test("a logout without a quorum is shown at once and steadily, also after a rest
 
 test("a rejected login is still reported after a restart without a quorum", async () => {
   const { home, last } = await lastOfThree(async (all, one) => {
-    all.world.server.revoke(await all.logIn(one))
+    all.world.server.revoke((await all.login(one)).family)
     await all.getToken(one, { mode: "force" }).catch(() => {})
   })
 
@@ -216,7 +216,7 @@ test("a device that has missed a logout and a new login isn't told to log in", a
   await home.runFor(5_000)
   apart.off(desk)
   await apart.open(laptop)
-  await home.logIn(laptop)
+  await home.login(laptop)
   apart.off(laptop)
   storage.callMs = 500
   await apart.on(third)

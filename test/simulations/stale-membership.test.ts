@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { errorCodeOrNull } from "../../src/core/base/errors.ts"
 import type { Session } from "../../src/session/types.ts"
 import { Apart } from "./storage-household.ts"
@@ -34,7 +34,7 @@ describe("leave", () => {
   )
 
   test("of two members that leave at once, one stays for the absent third", async () => {
-    const home = await Household.loggedIn({ invited: ["full", "full"] })
+    const home = await Scenario.withDevices({ invited: ["full", "full"] })
     home.devices[2]!.losePower()
     home.connect()
     await home.runFor(60_000)
@@ -125,7 +125,7 @@ describe("recover", () => {
       const last = home.devices.at(-1)!
       const image = last.member.disk.image()
       await apart.visits(last, desk)
-      if (how === "was restored") last.member.disk.restore(image)
+      if (how === "was restored") last.member.restore(image, true)
       await home.runFor(2 * HOUR_MS)
       await apart.open(last)
 

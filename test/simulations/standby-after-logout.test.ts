@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { SHARED, twoDevices } from "./standby-household.ts"
 
@@ -54,7 +54,7 @@ describe.each(["before", "after"])("after a logout %s the device was cut off", (
     expect(await grantInUse()).toBe(grant)
     expect(laptop.status()).toMatchObject({ stage: "relogin", standby: "active" })
 
-    const shared = await home.logIn(desk)
+    const { family: shared } = await home.login(desk)
     await home.runFor(5_000)
     expect(await grantInUse()).toBe(shared)
     await leave()
@@ -68,14 +68,14 @@ describe.each(["before", "after"])("after a logout %s the device was cut off", (
       "a later logout and a login elsewhere",
       async (devices) => {
         await logOut(devices, devices.desk)
-        await devices.home.logIn(devices.desk)
+        await devices.home.login(devices.desk)
       },
     ],
-    ["a login for another account", ({ home, desk }) => home.logIn(desk, { subject: "grace" })],
+    ["a login for another account", ({ home, desk }) => home.login(desk, { subject: "grace" })],
     [
       "a login and a logout elsewhere",
       async (devices) => {
-        await devices.home.logIn(devices.desk)
+        await devices.home.login(devices.desk)
         await logOut(devices, devices.desk)
       },
     ],
@@ -108,7 +108,7 @@ test("a device keeps its own login beside a shared one that may be older than it
   const devices = await twoDevices()
   const { home, desk, laptop, leave, comeBack, grantInUse } = devices
   await leave()
-  await home.logIn(desk)
+  await home.login(desk)
   await logOut(devices, laptop)
   const grant = await home.logInStandby(laptop, { subject: "grace" })
 
@@ -186,7 +186,7 @@ test.each([1, 2, 3, 4, 5, 6])(
     await home.runFor(2 * HOUR_MS)
     await home.getToken(laptop)
     await logOut(devices, laptop)
-    await home.logIn(laptop)
+    await home.login(laptop)
     await home.runFor(60_000)
     const epochs = new Set<number | undefined>()
     desk.application.shared.subscribe((event) => {
@@ -209,7 +209,7 @@ test("a later logout arrives in a short contact that also brings a new login", a
   await home.logInStandby(laptop)
   await home.runFor(5_000)
   await logOut(devices, desk)
-  await home.logIn(desk)
+  await home.login(desk)
 
   laptop.place = "home"
   home.connect()

@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { PendingRefreshError } from "../../src/core/base/errors.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { stageTexts } from "../../src/core/status/texts.ts"
@@ -165,7 +165,7 @@ describe("the last stage", () => {
   })
 
   test("is still offered after a lost response has ended the shared login", async () => {
-    const home = await Household.loggedIn({ invited: ["full"] })
+    const home = await Scenario.withDevices({ invited: ["full"] })
     const [desk, laptop] = home.devices as [Device, Device]
     await home.logInStandby(laptop)
     home.world.setRoute({ replyLost: 1 })
@@ -188,7 +188,7 @@ describe("the last stage", () => {
     server.revoke(SHARED)
     await home.getToken(laptop)
     await comeBack()
-    await home.logIn(desk)
+    await home.login(desk)
     server.revoke(grant)
     await home.runFor(5_000)
     await leave()

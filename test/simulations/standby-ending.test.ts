@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { revokesGrantsSeparately } from "../../src/session/standby/matching.ts"
 import { providerSettings } from "../../cluster/simulate/story/login.ts"
 import { SHARED, twoDevices } from "./standby-household.ts"
@@ -22,9 +22,9 @@ describe("ending", () => {
       ({ home, desk, laptop }) =>
         home.finish(run(desk)("remove", { member: laptop.member.id, holderIsGone: false })),
     ],
-    ["a login for another account", ({ home, desk }) => home.logIn(desk, { subject: "grace" })],
-    ["a login for an unknown account", ({ home, desk }) => home.logIn(desk, { subject: null })],
-    ["a login with another scope", ({ home, desk }) => home.logIn(desk, { scope: "admin" })],
+    ["a login for another account", ({ home, desk }) => home.login(desk, { subject: "grace" })],
+    ["a login for an unknown account", ({ home, desk }) => home.login(desk, { subject: null })],
+    ["a login with another scope", ({ home, desk }) => home.login(desk, { scope: "admin" })],
   ])("%s deletes the standby login, and doesn't revoke it", async (_, end) => {
     const devices = await twoDevices()
     const { home, laptop, server } = devices
@@ -85,7 +85,7 @@ describe("ending", () => {
     await home.logInStandby(laptop)
     laptop.losePower()
     let shared = SHARED
-    for (let count = 0; count < logins; count++) shared = await home.logIn(desk)
+    for (let count = 0; count < logins; count++) shared = (await home.login(desk)).family
     // A snapshot brings both logins at once.
     await home.runFor(HOUR_MS / 2)
     await home.finish(laptop.start())
@@ -104,7 +104,7 @@ describe("ending", () => {
       if (what !== "sees the rejection") await leave(60_000)
 
       await home.getToken(desk, { mode: "force" }).catch(() => {})
-      if (what !== "sees the rejection") await home.logIn(desk)
+      if (what !== "sees the rejection") await home.login(desk)
       await comeBack()
 
       expect(laptop.status().standby).toBeUndefined()
@@ -116,7 +116,7 @@ describe("ending", () => {
     await home.logInStandby(laptop)
     const { posts } = server.counts
 
-    await home.logIn(desk)
+    await home.login(desk)
     await home.runFor(60_000)
     laptop.losePower()
     await home.finish(laptop.start())

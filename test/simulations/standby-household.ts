@@ -3,11 +3,7 @@
 import { expect, onTestFinished } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import {
-  HOUR_MS,
-  Household,
-  type HouseholdOptions,
-} from "../../cluster/simulate/availability/household.ts"
+import { type DevicesOptions, HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { refreshTokenOf } from "../../cluster/simulate/world/server.ts"
 import type { SessionEvent, Token } from "../../src/session/types.ts"
 
@@ -15,10 +11,10 @@ import type { SessionEvent, Token } from "../../src/session/types.ts"
 export const SHARED = 1
 
 interface TwoDevices {
-  readonly home: Household
+  readonly home: Scenario
   readonly desk: Device
   readonly laptop: Device
-  readonly server: Household["world"]["server"]
+  readonly server: Scenario["world"]["server"]
   readonly grantOf: (token: Token) => number | null
   /** By default the laptop stays away until every access token has expired. */
   readonly leave: (forMs?: number) => Promise<void>
@@ -26,13 +22,12 @@ interface TwoDevices {
   readonly grantInUse: () => Promise<number | null>
 }
 
-/** The desk is the only voter. Each test also checks the simulator's invariants. */
-export async function twoDevices(options: Partial<HouseholdOptions> = {}): Promise<TwoDevices> {
-  const home = await Household.loggedIn({ invited: ["full"], ...options })
+/** The desk is the only voter. Each test also checks that no token was sent twice. */
+export async function twoDevices(options: Partial<DevicesOptions> = {}): Promise<TwoDevices> {
+  const home = await Scenario.withDevices({ invited: ["full"], ...options })
   const [desk, laptop] = home.devices as [Device, Device]
   const { server } = home.world
   onTestFinished(() => {
-    expect(home.invariants.violations).toEqual([])
     expect(server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
   })
   const move = async (place: string, forMs: number): Promise<void> => {

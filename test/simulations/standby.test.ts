@@ -7,7 +7,7 @@ import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HABITS } from "../../cluster/simulate/availability/habits.ts"
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { percentAnswered, TARGET } from "../../cluster/simulate/availability/report.ts"
 import { runWeek } from "../../cluster/simulate/availability/week.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
@@ -18,7 +18,7 @@ describe("creating a standby login", () => {
     const { home, laptop, leave } = await twoDevices()
     await leave()
 
-    await expect(home.logIn(laptop)).rejects.toMatchObject({ code: "NO_QUORUM" })
+    await expect(home.login(laptop)).rejects.toMatchObject({ code: "NO_QUORUM" })
 
     expect(laptop.store.readBinding()).toBeNull()
   })
@@ -49,7 +49,7 @@ describe("creating a standby login", () => {
     ["the refresh token of the shared login", (refreshToken: string) => ({ refreshToken })],
   ])("tokens with %s are rejected", async (text, changes) => {
     const { home, desk, laptop, server } = await twoDevices()
-    const shared = await home.logIn(desk, { scope: "offline_access read write" })
+    const { family: shared } = await home.login(desk, { scope: "offline_access read write" })
     await home.runFor(5_000)
 
     const creating = home.logInStandby(laptop, changes(server.currentOf(shared)))
@@ -274,7 +274,7 @@ describe("switching", () => {
     expect(laptop.status()).toMatchObject({ stage: "relogin", standby: "active", epoch: 1 })
     await expect(home.getToken(desk)).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
 
-    const shared = await home.logIn(desk)
+    const { family: shared } = await home.login(desk)
     await home.runFor(1_000)
     expect([await grantInUse(), laptop.status().standby]).toEqual([shared, "ready"])
   })
@@ -382,7 +382,7 @@ describe("a lock holder that loses power while the others keep a quorum", () => 
     const { home, laptop, grantOf } = await holderLost()
     await home.getToken(laptop)
 
-    const shared = await home.logIn(laptop)
+    const { family: shared } = await home.login(laptop)
 
     expect(grantOf(await home.getToken(laptop))).toBe(shared)
     expect(laptop.status().standby).toBe("ready")

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { describeError } from "../../src/core/status/describe-error.ts"

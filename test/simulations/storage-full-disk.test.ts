@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { Apart } from "./storage-household.ts"
 
 test("a device whose own disk is full doesn't blame the storage, and continues later", async () => {

@@ -3,19 +3,19 @@
  */
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS, Household } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import type { SimulatedStorage } from "../../cluster/simulate/world/witness-storage.ts"
 import type { World } from "../../cluster/simulate/world/world.ts"
 import type { CommandArgument, CommandName } from "../../src/core/ports/commands.ts"
 import { isStorageWitness } from "../../src/core/refresh/state/member-id.ts"
 
 export class Apart {
-  readonly home: Household
+  readonly home: Scenario
   readonly storage: SimulatedStorage
   readonly desk: Device
   readonly laptop: Device
 
-  constructor(home: Household) {
+  constructor(home: Scenario) {
     const [desk, laptop] = home.devices
     const { storage } = home.world
     if (desk === undefined || laptop === undefined || storage === null) throw new Error("too few")
@@ -37,14 +37,14 @@ export class Apart {
       storage.isConfigured = () => isConfigured
       storage.wantsVote = ({ at }) => optsIn && at >= 2
     }
-    return new Apart(await Household.loggedIn({ invited, hasStorageWitness: true, prepare }))
+    return new Apart(await Scenario.withDevices({ invited, hasStorageWitness: true, prepare }))
   }
 
   /** What a replay would leave behind. */
   get harm(): readonly string[] {
     const { revoked, sentTwice } = this.home.world.server.counts
     const replays = revoked + sentTwice > 0 ? [`${sentTwice} replays, ${revoked} revoked`] : []
-    return [...replays, ...this.home.invariants.violations]
+    return [...replays, ...this.home.violations]
   }
 
   async on(device: Device): Promise<void> {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { Apart } from "./storage-household.ts"
 
 test("a voter whose last read has failed reads again when a learner needs a leader", async () => {
@@ -18,7 +18,7 @@ test("a voter whose last read has failed reads again when a learner needs a lead
   await home.runFor(HOUR_MS / 4)
   storage.fault = () => null
 
-  await home.logIn(learner)
+  await home.login(learner)
 
   expect(voter.status().epoch).toBe(2)
 })

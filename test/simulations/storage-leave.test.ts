@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { persistedOf } from "../../cluster/simulate/story/log-reader.ts"
 import { writeNote } from "../../src/member/storage-witness/note.ts"
 import { Apart } from "./storage-household.ts"

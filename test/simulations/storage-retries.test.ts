@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Apart } from "./storage-household.ts"
 

@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { persistedOf, votersOf } from "../../cluster/simulate/story/log-reader.ts"
 import { decodeEnvelope, encodePart } from "../../src/io/wire/witness-object.ts"
 import { WitnessRunnerView } from "../../src/member/storage-witness/device-view.ts"
@@ -209,7 +209,7 @@ test("two connected devices of three both follow the storage, and share each new
   const apart = await optedIn(3)
   const { desk, home, laptop } = apart
   await together(apart, [desk, laptop])
-  await home.logIn(desk)
+  await home.login(desk)
   await home.runFor(10_000)
   expect(laptop.status()).toMatchObject({ epoch: 2, leader: apart.witnessOf(laptop) })
 })

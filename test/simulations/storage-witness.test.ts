@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest"
 
 import { HABITS } from "../../cluster/simulate/availability/habits.ts"
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { runWeek } from "../../cluster/simulate/availability/week.ts"
 import { runSeed } from "../../cluster/simulate/story/story.ts"
 import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"
@@ -237,12 +237,15 @@ describe("a storage that fails", () => {
     await apart.visits(desk, laptop)
     const backup = storage.object
     await apart.visits(desk)
+    home.waive(1, "the storage forgets entries that it has acknowledged")
+    home.waive(2, "nothing shows the laptop that the desk has used its token")
+    home.waive(5, "the server revokes the grant for that reuse")
     storage.object = backup
     await apart.visits(laptop)
     expect(home.world.server.counts.revoked).toBe(1)
 
     await apart.meet()
-    await home.logIn(laptop)
+    await home.login(laptop)
     await home.runFor(120_000)
     apart.part()
     expect(await apart.visits(desk, laptop, desk)).toEqual([true, true, true])
@@ -323,7 +326,7 @@ describe("an old copy of the witness doesn't prove that its device is current", 
     await apart.visits(laptop)
     await apart.open(desk)
     await apart.open(laptop)
-    await home.logIn(laptop)
+    await home.login(laptop)
     await home.runFor(10_000)
     expect(desk.status().epoch).toBe(1)
 

@@ -10,27 +10,27 @@ import {
   type Sending,
   type SimulatedMember,
 } from "../../cluster/simulate/world/watch.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const NOTES = { resource: "https://notes.example" }
 const PHOTOS = { resource: "https://photos.example" }
 const MINUTE_MS = 60_000
 
-async function loggedIn(options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn(options)
-  await cluster.login(0, { parameters: [] }, [NOTES, PHOTOS])
+async function loggedIn(options: ScenarioOptions = {}): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn(options)
+  await cluster.login(0, { targets: [NOTES, PHOTOS] })
   await cluster.until("all have the login", () => cluster.all("2.1"))
   return cluster
 }
 
 /** A caller at this member needs a newer token for the API than the member has. */
-function ask(cluster: Cluster, at: number, target: TokenTarget): void {
+function ask(cluster: Scenario, at: number, target: TokenTarget): void {
   const coordinator = cluster.at(at)
   const generation = tokenFor(coordinator.token(), target)?.generation ?? 0
   coordinator.demand({ epoch: 2, generation, force: false, target })
 }
 
-const has = (cluster: Cluster, target: TokenTarget): boolean =>
+const has = (cluster: Scenario, target: TokenTarget): boolean =>
   cluster.running.every((one) => apiOf(tokenFor(one.token(), target)?.accessToken ?? "") !== null)
 
 test("devices that need tokens for two APIs at the same time cause two requests, one after the other", async () => {
@@ -132,7 +132,7 @@ async function lostInARow(deadly: number) {
   return { cluster, sent, dead: dead[0]?.id ?? "" }
 }
 
-async function startAnew(cluster: Cluster): Promise<void> {
+async function startAnew(cluster: Scenario): Promise<void> {
   const running = cluster.members.filter((member) => member.running)
   for (const member of running) member.crash()
   for (const member of running) member.start()
@@ -195,7 +195,7 @@ test("a request for a token from before a new login does not refresh the new log
   await cluster.runFor(5_000)
   cluster.world.server.setFaults({ unavailable: false })
 
-  await cluster.login(0, { parameters: [] }, [NOTES, PHOTOS])
+  await cluster.login(0, { targets: [NOTES, PHOTOS] })
   await cluster.runFor(5 * MINUTE_MS)
 
   expect(cluster.heads()).toEqual(["3.1"])

@@ -6,7 +6,7 @@ import { expect, test } from "vitest"
 
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import type { DiskFault } from "../../cluster/simulate/world/storage.ts"
-import { Cluster, type ClusterOptions } from "../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const ALL = [0, 1, 2]
 const ONCE = { posts: 1, refreshes: 1, sentTwice: 0, revoked: 0 }
@@ -20,8 +20,8 @@ const OPERATIONS = 8
  * Member 0 refreshes and the response is lost. Its refresh worker waits 120 s for the response.
  * After that, nobody knows what has happened.
  */
-async function lostReply(options: ClusterOptions): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 300, ...options })
+async function lostReply(options: ScenarioOptions): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 300, ...options })
   cluster.world.setRoute({ replyLost: 1 })
   cluster.demand(0)
   await cluster.until("it was sent", () => cluster.world.server.counts.refreshes === 1)
@@ -50,7 +50,7 @@ test.each<readonly [string, ReplayPolicy]>([
 )
 
 test("C1: strict: if a response is lost, the request is not sent again, and the user decides when the token has expired", async () => {
-  const cluster = await lostReply({ members: 1 })
+  const cluster = await lostReply({ members: 1, lastResort: "ask" })
 
   await cluster.runFor(900_000)
 
@@ -88,7 +88,7 @@ test.each([
   async (windowSeconds, minutes, how) => {
     const policy = { type: "grace", windowSeconds, answers: "new" } as const
     const options = { members: 1, policy, lifetimeSeconds: 3_600, lastResort: "resend" } as const
-    const cluster = await Cluster.loggedIn(options)
+    const cluster = await Scenario.loggedIn(options)
     await cluster.runFor(2_400_000)
     cluster.world.setRoute({ requestLost: 1 })
     cluster.demand(0)
@@ -116,7 +116,7 @@ test("C1: reject: the member and one other send the request again, both are reje
 })
 
 test("C2: a device that slept through three refreshes uses the newest token and never sends an old one", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60 })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60 })
   cluster.member(2).sleep()
   for (const generation of [2, 3, 4]) {
     await cluster.expire()
@@ -152,8 +152,8 @@ async function struck(
   nth: number,
   fault: DiskFault,
   lastResort: "ask" | "resend",
-): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ lastResort, lifetimeSeconds: 240 })
+): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ lastResort, lifetimeSeconds: 240 })
   // By then the members have finished their work after the login.
   await cluster.runFor(5_000)
   cluster.member(0).disk.plan(nth, fault)
@@ -163,7 +163,7 @@ async function struck(
 }
 
 test("a refresh needs no more disk operations than the crash tests try", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(5_000)
   const before = cluster.member(0).disk.operations()
   cluster.demand(0)
@@ -196,7 +196,7 @@ test.each(STEPS)(
  * Waits until all members have the next pair, or until all of them report an unclear refresh. In
  * both cases the refresh token was sent at most once.
  */
-async function settled(cluster: Cluster): Promise<"pair" | "doubt"> {
+async function settled(cluster: Scenario): Promise<"pair" | "doubt"> {
   const isDoubt = (): boolean => cluster.stages().every((one) => one.endsWith(" in_doubt"))
   await cluster.until("a pair, or a doubt", () => cluster.all("1.2") || isDoubt(), 60_000)
   await cluster.runFor(10_000)
@@ -215,7 +215,7 @@ test(
   async () => {
     const ends: string[] = []
     for (let afterMs = 0; afterMs < 300; afterMs += 15) {
-      const cluster = await Cluster.loggedIn()
+      const cluster = await Scenario.loggedIn()
       cluster.demand(0)
       await cluster.runFor(afterMs)
       cluster.member(0).crashMachine()
@@ -251,7 +251,7 @@ test.each(STEPS)(
 )
 
 test("C5: reject: a server that takes 90 s may get two more requests, and rejecting them does not end the login", async () => {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60, policy: { type: "reject" } })
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60, policy: { type: "reject" } })
   const seen = new Set<string>()
   for (const one of cluster.running) {
     one.subscribe((event) => event.type === "status" && seen.add(event.status.stage))
@@ -272,7 +272,7 @@ test("C5: reject: a server that takes 90 s may get two more requests, and reject
 test.each<ReplayPolicy>([{ type: "strict" }, { type: "confirm" }])(
   "C5: $type: all members wait for a server that takes 90 s, nobody sends the request again, and the response is used",
   async (policy) => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 60, policy })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 60, policy })
     cluster.world.setRoute({ slowMs: 90_000 })
     cluster.demand(0)
     await cluster.expire()

@@ -3,10 +3,9 @@
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { HOUR_MS } from "../../cluster/simulate/availability/household.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { SimulatedRefreshWorker } from "../../cluster/simulate/world/refresh-worker.ts"
 import { REMINDER_MS } from "../../src/member/login/waiting-callers.ts"
-import { Cluster } from "../helpers/simulated-cluster.ts"
 import { Apart } from "./storage-household.ts"
 
 const PROMPT_MS = 15_000
@@ -87,7 +86,7 @@ describe("with a storage witness", () => {
 describe.for([40, 50, 60])(
   "a caller that has repeated its demand %i times has its token within 15 s of the return",
   (count) => {
-    async function waitThroughOutage(cluster: Cluster): Promise<void> {
+    async function waitThroughOutage(cluster: Scenario): Promise<void> {
       cluster.world.setRoute({ refused: 1, requestLost: 0 })
       for (let reminders = 0; reminders < count; reminders += 1) {
         cluster.demand(0)
@@ -99,14 +98,14 @@ describe.for([40, 50, 60])(
     }
 
     test("under a new lock", async () => {
-      const cluster = await Cluster.loggedIn({ members: 3 })
+      const cluster = await Scenario.loggedIn({ members: 3 })
       await waitThroughOutage(cluster)
 
       expect(cluster.status(0).generation).toBe(2)
     })
 
     test("by a resend that is due", async () => {
-      const cluster = await Cluster.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
+      const cluster = await Scenario.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
       cluster.world.setRoute({ requestLost: 1 })
       cluster.demand(0)
       await cluster.runFor(1_000)
@@ -116,7 +115,7 @@ describe.for([40, 50, 60])(
     })
 
     test("by a local fallback", async () => {
-      const cluster = await Cluster.loggedIn({ members: 3, policy: { type: "multi-use" } })
+      const cluster = await Scenario.loggedIn({ members: 3, policy: { type: "multi-use" } })
       for (const at of [1, 2]) cluster.member(at).crashMachine()
       await waitThroughOutage(cluster)
 

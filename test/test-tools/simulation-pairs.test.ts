@@ -1,18 +1,18 @@
 import { expect, test } from "vitest"
 
-import { Day } from "../../cluster/simulate/story/day.ts"
+import { beginDay, drawScenario } from "../../cluster/simulate/story/script.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 
 test("a pair without the lock doesn't count as committed because the log has its generation", async () => {
   const policy = { type: "grace", windowSeconds: 30, answers: "new" } as const
-  const day = new Day(seededRandom(1), { policy, fallback: "eager", lifetimeSeconds: 3_600 })
-  await day.begin(1)
+  const day = drawScenario(seededRandom(1), { policy, fallback: "eager", lifetimeSeconds: 3_600 })
+  await beginDay(day, 1)
   const [voter, peer] = [day.withRole("voter"), day.withRole("learner")]
   const backup = peer.disk.image()
   day.world.network.partition([[voter.id], [peer.id]])
   for (const member of [voter, peer]) {
     day.use(member)
-    await day.run(12_000)
+    await day.runFor(12_000)
   }
   expect(day.record.pairs.living()).toBe(day.world.server.currentOf(day.family))
   expect(day.world.server.counts.sentTwice).toBe(1)

@@ -20,6 +20,8 @@ import type { ClusterSession } from "../../../src/session/session.ts"
 import type { StandbySwitch } from "../../../src/session/standby/coordinator.ts"
 import { nameOf } from "../story/hearing.ts"
 import { type MemberClock, memberClock } from "../world/clock.ts"
+import type { MachineClock } from "../world/member.ts"
+import { WORLD_EPOCH_MS } from "../world/request.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 import { Processes } from "./processes.ts"
@@ -36,6 +38,8 @@ interface Application {
 export interface DeviceOptions {
   readonly world: World
   readonly member: SimulatedMember
+  /** Undefined if the machine's clocks are right. */
+  readonly clock: MachineClock | undefined
   /** What the application passes to `openSession`. */
   readonly options: RefreshPolicyOptions
   readonly hasCommitter: boolean
@@ -174,8 +178,13 @@ export class Device {
   }
 
   #newClock(): MemberClock {
-    const { scheduler } = this.#options.world
-    return memberClock(scheduler, { bootedAtMs: this.#bootedAtMs, detectsBusyLoop: true })
+    const { clock, world } = this.#options
+    return memberClock(world.scheduler, {
+      ...clock,
+      wallOffsetMs: WORLD_EPOCH_MS + (clock?.skewMs ?? 0),
+      bootedAtMs: this.#bootedAtMs,
+      detectsBusyLoop: true,
+    })
   }
 
   get #clocks(): readonly MemberClock[] {

@@ -14,7 +14,7 @@ interface SeenToken extends TokenVersion {
 }
 
 export class StandbyInvariants {
-  readonly violations: string[] = []
+  readonly #complain: (what: string) => void
   readonly #world: () => World
   /** The device that holds each standby grant, by the grant's number at the server. */
   readonly #owners = new Map<number, Device>()
@@ -23,7 +23,8 @@ export class StandbyInvariants {
   /** The devices on which a standby login is being created. */
   readonly #creating = new Set<Device>()
 
-  constructor(world: () => World) {
+  constructor(world: () => World, complain: (what: string) => void) {
+    this.#complain = complain
     this.#world = world
   }
 
@@ -38,7 +39,7 @@ export class StandbyInvariants {
     const owner = this.#ownerOf(refreshToken)
     const isRight =
       owner === undefined ? this.#world().members.includes(member) : owner.store.created.has(member)
-    if (!isRight) this.violations.push(`${member.id} sent a refresh token of another login`)
+    if (!isRight) this.#complain(`${member.id} sent a refresh token of another login`)
   }
 
   /** A shared token that a peer showed without a quorum isn't on the disk (see the guarantees). */
@@ -49,7 +50,7 @@ export class StandbyInvariants {
   happened(device: Device, event: CoordinatorEvent): void {
     const expect = (holds: boolean, what: string): void => {
       const atMs = this.#world().scheduler.nowMs
-      if (!holds) this.violations.push(`device ${device.member.at} at ${atMs} ms: ${what}`)
+      if (!holds) this.#complain(`device ${device.member.at} at ${atMs} ms: ${what}`)
     }
     const { clock, shared } = device.application
     if (event.type === "status" && event.status.stage === "relogin")

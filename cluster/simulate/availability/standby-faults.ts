@@ -11,7 +11,7 @@ import { type Observer, observerWith } from "../story/tally.ts"
 import { pick } from "../world/pick.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import type { Device } from "./device.ts"
-import { HOUR_MS, Household } from "./household.ts"
+import { HOUR_MS, Scenario } from "../scenario/scenario.ts"
 
 const STEPS = 20
 const INVITED: readonly (readonly Capability[])[] = [
@@ -32,7 +32,7 @@ export async function liveStandbyFaults(
 ): Promise<string | null> {
   const random = seededRandom(seed)
   const invited = pick(random, INVITED)
-  const story = new StandbyStory(await Household.loggedIn({ invited, seed, observer }), random)
+  const story = new StandbyStory(await Scenario.withDevices({ invited, seed, observer }), random)
   try {
     await story.run()
     return null
@@ -44,7 +44,7 @@ export async function liveStandbyFaults(
 
 class StandbyStory {
   readonly steps: string[] = []
-  readonly #home: Household
+  readonly #home: Scenario
   readonly #random: Random
   /** True if power may fail during a request. That may cost the login whose response is lost. */
   readonly #losesResponses: boolean
@@ -66,7 +66,7 @@ class StandbyStory {
     "may lose the shared login": (device) => this.#expireSharedLogin(device),
   }
 
-  constructor(home: Household, random: Random) {
+  constructor(home: Scenario, random: Random) {
     this.#home = home
     this.#random = random
     this.#losesResponses = random() < 0.3
@@ -120,7 +120,7 @@ class StandbyStory {
     if (!device.status().quorum) return kind === "shared" ? undefined : this.#logInAlone(device)
     this.steps.push(`a new login, ${kind}`)
     if (kind === "after a logout") await this.#logOut(device)
-    await home.logIn(device)
+    await home.login(device)
   }
 
   /** Another device may log in before it hears of this logout, and then keeps its standby login. */
@@ -181,7 +181,7 @@ class StandbyStory {
         continue
       }
       this.steps.push(`the user presses ${button}`)
-      await (button === "standby-login" ? home.logInStandby(device) : home.logIn(device))
+      await (button === "standby-login" ? home.logInStandby(device) : home.login(device))
       if (await getsToken(FALLBACK_MS)) return
       fail(`gets no token after ${button}`)
     }
@@ -199,7 +199,7 @@ class StandbyStory {
     for (const device of home.devices.filter(isFull)) {
       await this.#needToken(device, true)
       await home.runFor(30_000)
-      if (device.status().stage === "relogin") await home.logIn(device)
+      if (device.status().stage === "relogin") await home.login(device)
       await home.runFor(30_000)
     }
     for (const device of home.devices) {
@@ -216,9 +216,8 @@ class StandbyStory {
   }
 
   #checkRules(): void {
-    const { clusters, devices, invariants, world } = this.#home
-    const [violation] = [...invariants.violations, ...(clusters?.violations ?? [])]
-    if (violation !== undefined) throw new Error(violation)
+    const { devices, violations, world } = this.#home
+    if (violations.length > 0) throw new Error(violations[0])
     const { revoked, sentTwice } = world.server.counts
     if (Math.max(revoked, sentTwice) > this.#interrupted.length)
       throw new Error(`${sentTwice} tokens were sent twice, and ${revoked} grants revoked`)

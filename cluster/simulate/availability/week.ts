@@ -8,7 +8,7 @@ import { describeStage } from "../../../src/core/status/describe.ts"
 import type { World } from "../world/world.ts"
 import type { Device } from "./device.ts"
 import type { Habit, Use } from "./habits.ts"
-import { EVERYWHERE, HOUR_MS, Household } from "./household.ts"
+import { EVERYWHERE, HOUR_MS, Scenario } from "../scenario/scenario.ts"
 
 export interface WeekOptions {
   readonly habit: Habit
@@ -49,22 +49,23 @@ export async function runWeek(options: WeekOptions): Promise<WeekResult> {
     if (storage !== null) storage.wantsVote = ({ at }) => at >= 2
   }
   return new Week(
-    await Household.loggedIn({ invited: ["full", ...others], seed, hasStorageWitness, prepare }),
+    await Scenario.withDevices({ invited: ["full", ...others], seed, hasStorageWitness, prepare }),
     options,
   ).run()
 }
 
 class Week {
-  readonly #household: Household
+  readonly #household: Scenario
   readonly #options: WeekOptions
   readonly #random: Random
+  readonly #violations: string[] = []
   readonly #result = { requests: 0, answered: 0, logins: 0 }
   /**
    * The devices that used their standby login at their last request, although they had a quorum.
    */
   readonly #lagging = new Set<Device>()
 
-  constructor(household: Household, options: WeekOptions) {
+  constructor(household: Scenario, options: WeekOptions) {
     this.#household = household
     this.#options = options
     this.#random = seededRandom(options.seed)
@@ -89,7 +90,7 @@ class Week {
       await act()
     }
     const { revoked, sentTwice } = household.world.server.counts
-    const { violations } = household.invariants
+    const violations = [...household.violations, ...this.#violations]
     if (sentTwice > 0) violations.push(`${sentTwice} refresh tokens were sent twice`)
     if (revoked > 0) violations.push(`${revoked} grants were revoked`)
     return { ...this.#result, violations }
@@ -160,7 +161,7 @@ class Week {
     const { quorum, standby } = device.status()
     if (!quorum || standby !== "active") return void this.#lagging.delete(device)
     if (this.#lagging.has(device))
-      household.invariants.violations.push(`device ${at} doesn't return to the shared login`)
+      this.#violations.push(`device ${at} doesn't return to the shared login`)
     this.#lagging.add(device)
   }
 

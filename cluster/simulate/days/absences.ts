@@ -1,6 +1,6 @@
 /** Weeks and months in which the user asks for no token. */
 
-import { HOUR_MS } from "../availability/household.ts"
+import { HOUR_MS } from "../scenario/scenario.ts"
 import { needToken } from "./callers.ts"
 import type { OrdinaryDay } from "./ordinary-day.ts"
 

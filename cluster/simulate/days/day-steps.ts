@@ -1,7 +1,7 @@
 /** The steps of an ordinary day, such as "m0 logs in" and "two hours pass". */
 
 import type { Device } from "../availability/device.ts"
-import { HOUR_MS } from "../availability/household.ts"
+import { HOUR_MS } from "../scenario/scenario.ts"
 import { leaveAsleep, leaveRunning } from "./absences.ts"
 import { meetBlip } from "./blips.ts"
 import {

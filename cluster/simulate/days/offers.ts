@@ -5,7 +5,7 @@ import { advise } from "../../../src/core/status/advice.ts"
 import { whenAlone } from "../../../src/core/status/alone.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Device } from "../availability/device.ts"
-import type { Household } from "../availability/household.ts"
+import type { Scenario } from "../scenario/scenario.ts"
 import { codeOf, needNewToken, needToken, works } from "./callers.ts"
 import { logIn, TAKEOVER_MS } from "./commands.ts"
 import { HOLDER_AWAY, NO_QUORUM } from "./excuses.ts"
@@ -120,7 +120,7 @@ function press(
 }
 
 /** The result may name another device, on which the user then presses the same button. */
-async function recoverWhereTold(home: Household, device: Device): Promise<void> {
+async function recoverWhereTold(home: Scenario, device: Device): Promise<void> {
   const { best, type } = await device.application.session.recover()
   const other = home.devices.find(({ isOn, member }) => isOn && member.id === best)
   if (type === "elsewhere") await other?.application.session.recover()

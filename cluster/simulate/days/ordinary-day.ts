@@ -5,7 +5,7 @@
  */
 
 import type { Device } from "../availability/device.ts"
-import { HOUR_MS, Household } from "../availability/household.ts"
+import { HOUR_MS, Scenario } from "../scenario/scenario.ts"
 import { Hearing, nameOf } from "../story/hearing.ts"
 import type { Judge } from "../story/judge.ts"
 import { count, type Counts } from "../story/tally.ts"
@@ -50,7 +50,7 @@ export const STORAGE_CALL_MS = { fast: 100, slow: 1_000 } as const
 export type StorageSpeed = keyof typeof STORAGE_CALL_MS
 
 export class OrdinaryDay {
-  readonly home: Household
+  readonly home: Scenario
   readonly around: Surroundings
   readonly provider: Provider
   readonly versions: Versions
@@ -67,7 +67,7 @@ export class OrdinaryDay {
   /** The worst finding or null, once the day is over. */
   #verdict: string | null | undefined
 
-  private constructor(home: Household, hearing: Hearing, provider: Provider, versions: Versions) {
+  private constructor(home: Scenario, hearing: Hearing, provider: Provider, versions: Versions) {
     this.versions = versions
     this.home = home
     this.provider = provider
@@ -96,7 +96,7 @@ export class OrdinaryDay {
   static async begin(options: DayOptions): Promise<OrdinaryDay> {
     const { devices, habits, hasStorage, seed, storageSpeed } = options
     let day: OrdinaryDay | null = null
-    let world: Household["world"]
+    let world: Scenario["world"]
     const hearing = new Hearing(() => world)
     const provider = new Provider(() => world, hearing.judge)
     const versions = new Versions(
@@ -111,7 +111,7 @@ export class OrdinaryDay {
       judged: ({ member, refreshToken }, status) =>
         day?.note?.(`${nameOf(member)} sends ${refreshToken}: ${status}`),
     }
-    const home = await Household.loggedIn({
+    const home = await Scenario.withDevices({
       invited: devices === 2 ? ["full"] : ["full", "full"],
       hasStorageWitness: hasStorage,
       hasCommitter: true,
@@ -243,12 +243,16 @@ export class OrdinaryDay {
 
   /** A day goes on after a finding of presentation, which could otherwise hide a worse one. */
   get isOver(): boolean {
-    return this.#verdict !== undefined || this.#hearing.violations.some(isBlocking)
+    return this.#verdict !== undefined || this.#findings.some(isBlocking)
   }
 
   /** The worst finding, which may be one of presentation. Null if there is none. */
   get violation(): string | null {
-    return this.#verdict === undefined ? worstOf(this.#hearing.violations) : this.#verdict
+    return this.#verdict === undefined ? worstOf(this.#findings) : this.#verdict
+  }
+
+  get #findings(): readonly string[] {
+    return [...this.home.violations, ...this.#hearing.violations]
   }
 
   get counts(): Readonly<Counts> {

@@ -7,7 +7,7 @@ import { originalCause } from "../../../src/core/refresh/causes.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Session } from "../../../src/session/types.ts"
 import type { Device } from "../availability/device.ts"
-import type { Household } from "../availability/household.ts"
+import type { Scenario } from "../scenario/scenario.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"
 import { type Banner, EVENT_MS } from "./status-judge.ts"
 
@@ -33,7 +33,7 @@ export class Screen {
    * Returns a field that has changed without an event, or null. It asks the coordinator first,
    * because `session.status()` would make up for the event.
    */
-  async missedChange(device: Device, home: Household): Promise<string | null> {
+  async missedChange(device: Device, home: Scenario): Promise<string | null> {
     const shown = this.status
     const changedField = (status: ClusterStatus): string | null => {
       const [before, now] = [factsOf(shown), factsOf(status)]

@@ -4,7 +4,7 @@
  */
 
 import type { Device } from "../availability/device.ts"
-import type { Household } from "../availability/household.ts"
+import type { Scenario } from "../scenario/scenario.ts"
 
 /** The devices are idle after this time without a message. */
 const IDLE_MS = 3_000
@@ -36,7 +36,7 @@ export class Surroundings {
   readonly #listener: SurroundingsListener
   readonly #quitAtMs = new Map<Device, number>()
   readonly #sleptAtMs = new Map<Device, number>()
-  readonly #home: Household
+  readonly #home: Scenario
   readonly #update: () => void
   readonly #dismissed = new Set<Device>()
   readonly #lastSeen = new Map<Device, Seen>()
@@ -46,7 +46,7 @@ export class Surroundings {
   #trafficAtMs = 0
   #hasStorage: boolean
 
-  constructor(home: Household, listener: SurroundingsListener) {
+  constructor(home: Scenario, listener: SurroundingsListener) {
     this.devices = [...home.devices]
     this.#listener = listener
     this.#home = home

@@ -13,6 +13,9 @@ export type Watched = Pick<
 > &
   Partial<Pick<World, "storage">>
 
+/** The number of a rule in `docs/internals/invariants.md`, or the name of another one. */
+export type Invariant = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | "no false copy"
+
 export interface Checking {
   readonly rules: Rules
   readonly exceptions: Exceptions
@@ -21,5 +24,5 @@ export interface Checking {
   readonly world: () => Watched
   readonly note: (line: string) => void
   /** Gets the result of each check. Null means that nothing is wrong. */
-  readonly complain: (what: string | null) => void
+  readonly complain: (what: string | null, invariant?: Invariant) => void
 }

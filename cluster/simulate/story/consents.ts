@@ -33,6 +33,8 @@ interface Takeover {
 export interface ConsentsOptions extends Omit<Checking, "exceptions"> {
   /** Returns the newest pair that any member has. */
   readonly newest: () => TokenVersion
+  /** Called when the user asks a member to revoke the login. */
+  readonly revokes: () => void
 }
 
 export class Consents {
@@ -58,6 +60,7 @@ export class Consents {
       if (preview === true) return
       if (name === "take-over") this.takesOver(member, result as Promise<TakeOverPreview>)
       if (name === "recover") this.recovers(member, result as Promise<RecoverPreview>)
+      if (name === "revoke") this.#options.revokes()
       if (name === "remove" && holderIsGone === true) this.removes(id, result)
     }
     // 0.1.0 has a method for each command instead of `run`.

@@ -5,7 +5,8 @@
 
 import { seededRandom } from "../../../src/core/base/random.ts"
 import { type MemberRelease, TODAY } from "../world/member-release.ts"
-import { Day, MINUTE_MS } from "./day.ts"
+import { MINUTE_MS } from "../scenario/scenario.ts"
+import { beginDay, drawScenario, endsWell } from "./script.ts"
 import type { Observer } from "./tally.ts"
 
 /** @returns what went wrong, or null if nothing did. */
@@ -26,23 +27,23 @@ export async function liveDowngrade(
 
 async function downgrade(seed: number, observer: Observer, old: MemberRelease): Promise<void> {
   const programs = [TODAY]
-  const day = new Day(seededRandom(seed), { observer, programs })
-  await day.begin(2)
+  const day = drawScenario(seededRandom(seed), { observer, programs })
+  await beginDay(day, 2)
   const [first, absent] = [day.member(0), day.member(2)]
   absent.crash()
-  await day.run(MINUTE_MS)
+  await day.runFor(MINUTE_MS)
   await day.ask(first, (one) => one.run("harden", { preview: false }))
-  await day.run(MINUTE_MS)
+  await day.runFor(MINUTE_MS)
 
   programs[0] = old
   absent.start()
-  await day.run(MINUTE_MS)
+  await day.runFor(MINUTE_MS)
   await day.refresh(first)
-  await day.run(MINUTE_MS)
+  await day.runFor(MINUTE_MS)
   if (day.at(absent).status().leaderSeenAt !== null)
     throw new Error("a release that can't read the log takes part in Raft")
 
   absent.crash()
   programs[0] = TODAY
-  await day.endsWell(day.world.members)
+  await endsWell(day, day.world.members)
 }

@@ -13,7 +13,8 @@ import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import { pick } from "../world/pick.ts"
 import type { Outage } from "../world/server.ts"
 import type { SimulatedMember } from "../world/watch.ts"
-import { Day, MINUTE_MS } from "./day.ts"
+import { MINUTE_MS, type Scenario } from "../scenario/scenario.ts"
+import { beginDay, drawScenario, endsByAdvice, useTokensFor } from "./script.ts"
 import { hasNextStep } from "./invariants.ts"
 import type { Observer } from "./tally.ts"
 
@@ -47,15 +48,14 @@ export async function surviveOutage(
   observer?: Observer,
 ): Promise<void> {
   const { isProcessed = false, lifetimeSeconds, minutes, policy, ...outage } = story
-  const day = new Day(seededRandom(seed), {
+  const day = drawScenario(seededRandom(seed), {
     observer,
-    lastResort: "resend",
     ...(policy !== undefined && { policy }),
     ...(lifetimeSeconds !== undefined && { lifetimeSeconds }),
   })
   const { server } = day.world
-  await day.begin(randomIntBelow(day.random, 3))
-  await day.live(randomBetween(day.random, MINUTE_MS, 10 * MINUTE_MS))
+  await beginDay(day, randomIntBelow(day.random, 3))
+  await useTokensFor(day, randomBetween(day.random, MINUTE_MS, 10 * MINUTE_MS))
   if (isProcessed) day.world.setRoute({ replyLost: 1 })
   else server.setFaults({ outage })
   await liveOn(day, minutes * MINUTE_MS)
@@ -71,15 +71,16 @@ export async function surviveOutage(
   const nextMs = Math.max(...waiting.map((one) => day.at(one).status().nextAttemptAt ?? 0), 0)
   if (waiting.length > 0 && nextMs > 0) await liveOn(day, nextMs - day.wallMs + BACK_MS)
   await liveOn(day, BACK_MS)
-  if (!day.world.members.every(isBack) && !isProcessed) throw new Error(`no token; ${day.stages()}`)
+  if (!day.world.members.every(isBack) && !isProcessed)
+    throw new Error(`no token; ${day.summary()}`)
   if (!isProcessed) day.mustHaveLogin()
   // A response may be lost permanently, and the login with it.
-  await day.endsByAdvice(day.world.members)
+  await endsByAdvice(day, day.world.members)
 }
 
-async function liveOn(day: Day, ms: number): Promise<void> {
+async function liveOn(day: Scenario, ms: number): Promise<void> {
   for (let leftMs = ms; leftMs > 0; leftMs -= MINUTE_MS) {
-    await day.live(Math.min(leftMs, MINUTE_MS))
+    await useTokensFor(day, Math.min(leftMs, MINUTE_MS))
     for (const member of day.world.members) {
       const wrong = hasNextStep(member, day.at(member).status())
       if (wrong !== null) throw new Error(wrong)

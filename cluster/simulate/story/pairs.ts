@@ -129,8 +129,9 @@ export class Pairs {
     return isOld && quorums.hasHad(member, COMMITTED_MS)
   }
 
-  disowns(family: number): void {
-    this.#disowned.add(family)
+  /** The user asks to revoke the login that is in use now. */
+  disowns(): void {
+    this.#disowned.add(this.#checking.world().server.familyOf(this.living() ?? ""))
   }
 
   /** The member's disk was restored, so what it recorded since the image no longer counts. */
@@ -170,7 +171,10 @@ export class Pairs {
       const { epoch } = pair
       const ofLogin = committed.filter((one) => one.epoch === epoch)
       const wrong = recordedIsKept([pair], ofLogin.reduce(newerOf, { epoch, generation: 0 }))
-      complain(exceptions.unless(wrong, () => exceptions.forUncommitted(pair, this.newest)))
+      complain(
+        exceptions.unless(wrong, () => exceptions.forUncommitted(pair, this.newest)),
+        3,
+      )
     }
   }
 
@@ -201,6 +205,7 @@ export class Pairs {
       isUsed ? exceptions.forRevocation(requests) : this.#riskOf(replayed)
     complain(
       exceptions.unless(`a second use revoked the family of ${current}, which was recorded`, risk),
+      5,
     )
   }
 
@@ -218,6 +223,7 @@ export class Pairs {
           risk: this.#riskOf(living),
         }),
       ),
+      7,
     )
   }
 
@@ -229,7 +235,10 @@ export class Pairs {
     const living = this.living()
     const family = server.familyOf(refreshToken)
     if (living !== undefined && server.familyOf(living) === family && !this.#disowned.has(family))
-      this.#checking.complain(`${nameOf(member)} revokes the family of ${living}, which is in use`)
+      this.#checking.complain(
+        `${nameOf(member)} revokes the family of ${living}, which is in use`,
+        9,
+      )
   }
 
   /** The risk at which the pair was made. The log may then prefer another, or never get it. */

@@ -8,7 +8,8 @@ import { randomIntBelow, randomBetween, type Random } from "../../../src/core/ba
 import { pick } from "../world/pick.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
-import { Day, MINUTE_MS } from "./day.ts"
+import { MINUTE_MS } from "../scenario/scenario.ts"
+import { beginDay, drawScenario, endsWell } from "./script.ts"
 import type { Observer } from "./tally.ts"
 
 export const ALL_ABSENCES = [
@@ -59,20 +60,20 @@ export async function returningVoter(
 ): Promise<void> {
   const clock = { skewMs: 0, drift: 0, countsSleep: random() < 0.5 }
   const fallback = plan.by === "eager" ? "eager" : "proof"
-  const day = new Day(random, { observer, clocks: [clock], fallback, lifetimeSeconds: 3_600 })
+  const day = drawScenario(random, { observer, clocks: [clock], fallback, lifetimeSeconds: 3_600 })
   const { members, network, server } = day.world
   // A connection takes three round trips.
   const connectMs = 6 * plan.delayMs
   network.setFaults({ delayMs: [plan.delayMs, plan.delayMs], noticeMs: [connectMs, connectMs] })
-  await day.begin(1)
+  await beginDay(day, 1)
   const [voter, other] = members
   if (voter === undefined || other === undefined) return
   const bringBack = ABSENCES[plan.absence](voter, day.world)
   for (let count = 0; count < plan.refreshes; count += 1)
     await day.refresh(other, async () => (plan.by === "takeover" ? day.takeOver(other) : undefined))
-  await day.run(randomBetween(random, MINUTE_MS, 90 * MINUTE_MS))
+  await day.runFor(randomBetween(random, MINUTE_MS, 90 * MINUTE_MS))
   bringBack()
   day.use(voter)
-  await day.endsWell(members)
+  await endsWell(day, members)
   if (server.counts.sentTwice > 0) throw new Error("a refresh token was sent twice")
 }

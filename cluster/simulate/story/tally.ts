@@ -5,6 +5,7 @@
 
 import { parseCause } from "../../../src/core/refresh/causes.ts"
 import type { LogEntry } from "../../../src/core/refresh/types.ts"
+import type { Invariant } from "./checking.ts"
 import type { SendReason } from "./invariants.ts"
 
 export type Counts = Record<string, number>
@@ -20,6 +21,8 @@ export interface Observer {
   /** How often each exception of `exceptions.ts` was used. */
   readonly exceptions: Counts
   note(line: string): void
+  /** Called with each violation. Some rules, such as those of the pace, have no number. */
+  broken?(what: string, invariant?: Invariant): void
 }
 
 export function observerWith(note: Observer["note"] = () => {}): Observer {

@@ -13,7 +13,7 @@ import {
 import type { LoginTokens, Newcomer, RecoverPreview } from "../../../src/core/ports/commands.ts"
 import type { CurrentToken, MemberCoordinator } from "../../../src/core/ports/coordinator.ts"
 
-interface CommandMethods {
+export interface CommandMethods {
   configure(settings: ProviderSettings, clientSecret: string | null): Promise<void>
   login(login: LoginTokens): Promise<CurrentToken>
   logout(): Promise<void>
@@ -32,7 +32,11 @@ export interface SimulatedCoordinator extends MemberCoordinator, CommandMethods 
 /** @throws the same errors as `clusterCoordinator`. */
 export function simulatedCoordinator(options: ClusterCoordinatorOptions): SimulatedCoordinator {
   const coordinator = clusterCoordinator(options)
-  const methods: CommandMethods = {
+  return Object.assign(coordinator, commandMethods(coordinator))
+}
+
+export function commandMethods(coordinator: Pick<MemberCoordinator, "run">): CommandMethods {
+  return {
     configure: (settings, clientSecret) => coordinator.run("configure", { settings, clientSecret }),
     login: (login) => coordinator.run("login", { login }),
     logout: () => coordinator.run("logout", {}),
@@ -46,5 +50,4 @@ export function simulatedCoordinator(options: ClusterCoordinatorOptions): Simula
       void (await coordinator.run("remove", { member, holderIsGone })),
     revoke: () => coordinator.run("revoke", {}),
   }
-  return Object.assign(coordinator, methods)
 }

@@ -139,6 +139,9 @@ export interface SendingWatch<M = SimulatedMember> {
   destroyed?(sending: Sending<M>): void
 }
 
+/** What shows a member that its disk was restored: the notes of its machine, or a new place. */
+export type RestoreSign = "detected" | "moved" | "none"
+
 export interface WorldWatch extends SendingWatch {
   /** Called when a member asks the server to revoke a token and its family. */
   revokes(member: SimulatedMember, refreshToken: string): void
@@ -150,6 +153,9 @@ export interface WorldWatch extends SendingWatch {
   bytes(bytes: Uint8Array): void
   /** Called when a write is durable on the member's disk. */
   wrote(member: SimulatedMember, write: Write): void
+  /** Called before the member's disk is restored from an image. `restored` is called afterwards. */
+  restoring?(member: SimulatedMember, sign: RestoreSign): void
+  restored?(member: SimulatedMember, sign: RestoreSign): void
   /** Called when a process of the member starts. `died` is called when it stops. */
   started(member: SimulatedMember): void
   died(member: SimulatedMember): void
@@ -190,6 +196,8 @@ export function watchWithBoth(a: WorldWatch, b: WorldWatch): WorldWatch {
     wrote: (member, write) => (a.wrote(member, write), b.wrote(member, write)),
     started: (member) => (a.started(member), b.started(member)),
     died: (member) => (a.died(member), b.died(member)),
+    restoring: (...about) => (a.restoring?.(...about), b.restoring?.(...about)),
+    restored: (...about) => (a.restored?.(...about), b.restored?.(...about)),
     diedRecording: () => (a.diedRecording?.(), b.diedRecording?.()),
     destroyed: (sending) => (a.destroyed?.(sending), b.destroyed?.(sending)),
     ...((a.logged ?? b.logged) && {

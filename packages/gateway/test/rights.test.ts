@@ -15,7 +15,7 @@ import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"
 import { StateMachine } from "../../../src/member/state/state-machine.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
-import { Cluster } from "../../../test/helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
 /** Returns the rows of the page's table whose first row begins with these names. */
@@ -30,7 +30,7 @@ function table(page: string, names: readonly string[]): readonly (readonly strin
 const yes = (has: boolean): string => (has ? "yes" : "no")
 
 test("each device can open what the manual says, also if it has kept its old keys and gets the newest log", async () => {
-  const cluster = await Cluster.loggedIn({ members: 2 })
+  const cluster = await Scenario.loggedIn({ members: 2 })
   const settings = { ...cluster.settings(), clientAuthentication: "client_secret_basic" } as const
   await cluster.finish(cluster.at(0).configure(settings, "secret"))
   const [reader, witness] = [

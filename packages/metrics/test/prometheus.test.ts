@@ -6,7 +6,7 @@ import { expect, test, vi } from "vitest"
 
 import { sessionMetrics } from "../src/prometheus.ts"
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
-import { Cluster } from "../../../test/helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 import { FakeMember } from "../../../test/io/machine/fake-member.ts"
 import { attempt, NOW, seriesOf, sessionOf, token } from "./metered.ts"
 
@@ -17,7 +17,7 @@ function metered<C extends Coordinator>(clientType: string, coordinator: C) {
 }
 
 test("the OpenMetrics text counts a refresh and a rejection under the documented names", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const { metrics, series, session } = metered("desktop", cluster.at(0))
 
   await cluster.finish(session.getToken({ mode: "force" }))

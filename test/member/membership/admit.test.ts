@@ -4,13 +4,13 @@
 import { expect, test } from "vitest"
 
 import { decodeAdmission } from "../../../src/io/wire/admission.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
-const roles = (cluster: Cluster, seenBy = 0): readonly string[] =>
+const roles = (cluster: Scenario, seenBy = 0): readonly string[] =>
   cluster.status(seenBy).members.map(({ name, role }) => `${name} ${role}`)
 
 test("a new device joins as a learner and has the cluster's current token", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
 
   const newcomer = await cluster.admit(1)
   await cluster.until("it has the token", () => cluster.all("1.1"))
@@ -20,7 +20,7 @@ test("a new device joins as a learner and has the cluster's current token", asyn
 })
 
 test("a new device gets the log as a snapshot, and can then refresh for all", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   for (const currentPair of ["1.2", "1.3", "1.4"]) {
     cluster.demand(0, true)
     await cluster.until(`all have ${currentPair}`, () => cluster.all(currentPair))
@@ -36,7 +36,7 @@ test("a new device gets the log as a snapshot, and can then refresh for all", as
 })
 
 test("a cluster of one admits two more devices, and all three restart with the token", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.admit(0)
   await cluster.admit(1)
   await cluster.until("all have the token", () => cluster.all("1.1"))
@@ -51,7 +51,7 @@ test("a cluster of one admits two more devices, and all three restart with the t
 })
 
 test("a device that is admitted twice is one member", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const { newcomer } = cluster.world.arrive()
   const first = cluster.at(0).admit(newcomer)
   await cluster.finish(first)
@@ -63,7 +63,7 @@ test("a device that is admitted twice is one member", async () => {
 })
 
 test("a device with another one's name gets a number behind it", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   for (let count = 0; count < 2; count += 1) {
     const { newcomer } = cluster.world.arrive()
     await cluster.finish(cluster.at(0).admit({ ...newcomer, name: "m0" }))
@@ -73,7 +73,7 @@ test("a device with another one's name gets a number behind it", async () => {
 })
 
 test("an owner-only member opens access tokens only, and may not admit a full member", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const owner = await cluster.admit(0, "owner-only")
   await cluster.until("it has the token", () => cluster.all("1.1"))
 
@@ -83,7 +83,7 @@ test("an owner-only member opens access tokens only, and may not admit a full me
 })
 
 test("a login on an owner-only member is rejected, and the error names the members that can log in", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const owner = await cluster.admit(0, "owner-only")
   await cluster.until("it has the token", () => cluster.all("1.1"))
 
@@ -99,7 +99,7 @@ test("a login on an owner-only member is rejected, and the error names the membe
 })
 
 test("admitting a device with an invalid key or address fails with the names of the fields", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const { newcomer } = cluster.world.arrive()
 
   const admitted = cluster.at(0).admit({ ...newcomer, key: "z6Mk", addresses: ["nowhere"] })
@@ -109,7 +109,7 @@ test("admitting a device with an invalid key or address fails with the names of 
 
 test("a device that is admitted while another one leaves can open all later tokens", async () => {
   for (const laterMs of [0, 2, 4, 6, 8, 10, 12, 15, 20, 25, 30, 40]) {
-    const cluster = await Cluster.loggedIn({ members: 4 })
+    const cluster = await Scenario.loggedIn({ members: 4 })
     // The keys that the others then make may not include the new member yet.
     const left = cluster.at(3).leave()
     await cluster.runFor(laterMs)

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
-const keyOfHead = (cluster: Cluster, at: number) => cluster.state(at).pair?.refreshBox.key
+const keyOfHead = (cluster: Scenario, at: number) => cluster.state(at).pair?.refreshBox.key
 
 test("a member that becomes a witness keeps only tokens that are out of use", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const witness = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
 
@@ -17,7 +17,7 @@ test("a member that becomes a witness keeps only tokens that are out of use", as
 })
 
 test("when the leader is a witness, another member makes the new keys after a removal", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const witness = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
   const [leaves, stays] = [0, 1, 2].filter((at) => at !== witness) as [number, number]
 
@@ -37,7 +37,7 @@ test("when the leader is a witness, another member makes the new keys after a re
 
 test("a pair that a member received without a quorum is in the log before the member becomes a witness", async () => {
   const policy = { type: "multi-use" } as const
-  const cluster = await Cluster.loggedIn({ policy, lifetimeSeconds: 120 })
+  const cluster = await Scenario.loggedIn({ policy, lifetimeSeconds: 120 })
   const [alone = "", ...others] = cluster.members.map(({ id }) => id)
   cluster.world.network.partition([[alone], others])
   await cluster.runFor(5_000)
@@ -62,7 +62,7 @@ test("a pair that a member received without a quorum is in the log before the me
 test.each([0, 1])(
   "an owner-only member gets a new token from the other laptop while laptop %i is away",
   async (away) => {
-    const cluster = await Cluster.loggedIn({ members: 2 })
+    const cluster = await Scenario.loggedIn({ members: 2 })
     const witness = await cluster.admit(0, "witness")
     const reader = await cluster.admit(0, "owner-only")
     await cluster.runFor(2 * 3_600_000)

@@ -4,19 +4,19 @@ import { expect, test } from "vitest"
 
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { Transport, WireMessage } from "../../../src/core/ports/transport.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 /** Member 2 was restored from a backup, and the others have let it in under a new ID. */
-async function restored(): Promise<{ cluster: Cluster; oldId: MemberId }> {
-  const cluster = await Cluster.loggedIn()
+async function restored(): Promise<{ cluster: Scenario; oldId: MemberId }> {
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   await restore(cluster, cluster.member(2).disk.image())
   return { cluster, oldId: `${cluster.member(2).id.split(".")[0]}.1` }
 }
 
 async function restore(
-  cluster: Cluster,
-  backup: ReturnType<Cluster["members"][number]["disk"]["image"]>,
+  cluster: Scenario,
+  backup: ReturnType<Scenario["members"][number]["disk"]["image"]>,
 ): Promise<void> {
   const { id } = cluster.member(2)
   cluster.demand(0, true)
@@ -33,7 +33,8 @@ async function restore(
  * The other machine calls for a moment, until the first one takes its connection. It doesn't know
  * that it lost its log.
  */
-async function call(cluster: Cluster, transport: Transport, heard: WireMessage[]): Promise<void> {
+async function call(cluster: Scenario, transport: Transport, heard: WireMessage[]): Promise<void> {
+  cluster.waive("no false copy", "two machines really have the same disk")
   await transport.start({ message: (_, message) => void heard.push(message), peer: () => {} })
   await cluster.runFor(500)
   const standing = { type: "standing", incarnation: 0, term: 0, index: 0, decided: null } as const
@@ -43,7 +44,7 @@ async function call(cluster: Cluster, transport: Transport, heard: WireMessage[]
   await cluster.runFor(10_000)
 }
 
-const copies = (cluster: Cluster): readonly (boolean | undefined)[] =>
+const copies = (cluster: Scenario): readonly (boolean | undefined)[] =>
   [0, 1, 2].map((at) => cluster.status(at).copied)
 
 test("both machines with the same disk are told so, until the next device joins", async () => {

@@ -8,7 +8,7 @@ import { levelOf } from "../../../src/core/refresh/state/levels.ts"
 import type { PeerRelease, WireMessage } from "../../../src/core/ports/transport.ts"
 import { loadHybridKeys } from "../../../cluster/simulate/world/crypto.ts"
 import { decodeEntryWithoutSignature } from "../../../src/io/wire/signed.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const OLD: PeerRelease = { release: "0.1.0", level: 0 }
 
@@ -17,7 +17,7 @@ const OLD: PeerRelease = { release: "0.1.0", level: 0 }
  * gets.
  */
 async function runs(
-  cluster: Cluster,
+  cluster: Scenario,
   at: number,
   program: PeerRelease,
 ): Promise<readonly WireMessage[]> {
@@ -29,14 +29,14 @@ async function runs(
   return heard
 }
 
-async function hardened(cluster: Cluster, at = 0, preview = false): Promise<void> {
+async function hardened(cluster: Scenario, at = 0, preview = false): Promise<void> {
   await loadHybridKeys()
   const done = cluster.at(at).run("harden", { preview })
   return cluster.finish(done)
 }
 
 test("all members raise the level of the log together, and refresh as before", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await hardened(cluster, 1, true)
   expect(cluster.state(0).level).toBeUndefined()
 
@@ -51,7 +51,7 @@ test("all members raise the level of the log together, and refresh as before", a
 })
 
 test("the log level stays while a device runs an older release, and the error names it", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await runs(cluster, 2, OLD)
 
   for (const at of [0, 1])
@@ -65,7 +65,7 @@ test("the log level stays while a device runs an older release, and the error na
 })
 
 test("an older program on a device is reported, and doesn't stop the others from raising the log level", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await runs(cluster, 2, { release: "0.2.0", level: 2, oldest: 1 })
 
   const older = cluster.status(0).members.map(({ olderProgram }) => olderProgram)
@@ -76,7 +76,7 @@ test("an older program on a device is reported, and doesn't stop the others from
 })
 
 test("the log level isn't raised until the leader has heard from every device", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
   const [asked = 0, third = 0] = [0, 1, 2].filter((at) => at !== leader)
   // Only the leader is connected to the older program.
@@ -89,7 +89,7 @@ test("the log level isn't raised until the leader has heard from every device", 
 })
 
 test("a device that goes back to an older program gets nothing of a log that it cannot read, and is named", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await hardened(cluster)
   await cluster.runFor(5_000)
 
@@ -102,7 +102,7 @@ test("a device that goes back to an older program gets nothing of a log that it 
 })
 
 test("whoever changes the members of a hardened cluster vouches for them at once", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await hardened(cluster)
   await cluster.runFor(5_000)
 

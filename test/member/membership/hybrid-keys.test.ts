@@ -5,30 +5,30 @@
 import { expect, test } from "vitest"
 import { HYBRID_WRAP_TAG } from "../../../src/core/refresh/state/token-keys.ts"
 import { loadHybridKeys } from "../../../cluster/simulate/world/crypto.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
-async function harden(cluster: Cluster): Promise<void> {
+async function harden(cluster: Scenario): Promise<void> {
   await loadHybridKeys()
   await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(5_000)
 }
 
 /** Returns the first byte of each wrap of the newest keys. */
-function algorithms(cluster: Cluster): readonly (number | undefined)[] {
+function algorithms(cluster: Scenario): readonly (number | undefined)[] {
   const newest = cluster.state(0).keys.at(-1)
   const wraps = newest?.wraps.flatMap(({ access, refresh }) => [access, refresh]) ?? []
   return wraps.filter((wrap) => wrap !== null).map((wrap) => wrap[0])
 }
 
 /** One member refreshes, and every member can read the new token. */
-async function refreshed(cluster: Cluster, head: string): Promise<void> {
+async function refreshed(cluster: Scenario, head: string): Promise<void> {
   cluster.demand(1, true)
   await cluster.until(`all have ${head}`, () => cluster.all(head))
   expect(cluster.state(0).pair?.refreshBox.key).toBe(cluster.state(0).keys.at(-1)?.number)
 }
 
 test("a hardened cluster encrypts its next tokens under keys with hybrid wraps alone, which every member opens", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const before = algorithms(cluster)
   await harden(cluster)
 
@@ -44,7 +44,7 @@ test("a hardened cluster encrypts its next tokens under keys with hybrid wraps a
 })
 
 test("a device that joins a hardened cluster gets hybrid wraps, and the token keys stay as they are", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await harden(cluster)
   const { number } = cluster.state(0).keys.at(-1) ?? {}
 
@@ -63,7 +63,7 @@ test("a device that joins a hardened cluster gets hybrid wraps, and the token ke
 })
 
 test("an owner-only device and a witness leave a hardened cluster's wraps hybrid", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await harden(cluster)
 
   await cluster.admit(0, "owner-only")
@@ -80,7 +80,7 @@ test("an owner-only device and a witness leave a hardened cluster's wraps hybrid
 })
 
 test("a device that sleeps while the cluster is hardened is named, and its return brings hybrid wraps for all", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.member(2).sleep()
   await cluster.runFor(5_000)
   await harden(cluster)
@@ -94,7 +94,7 @@ test("a device that sleeps while the cluster is hardened is named, and its retur
 })
 
 test("a member opens its hybrid wraps after a restart", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await harden(cluster)
   await refreshed(cluster, "1.2")
   for (const member of cluster.members) member.crash()
@@ -106,7 +106,7 @@ test("a member opens its hybrid wraps after a restart", async () => {
 })
 
 test("a removed device gets none of the next token keys, whose wraps are hybrid", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await harden(cluster)
   const { id } = cluster.member(2)
 
@@ -117,7 +117,7 @@ test("a removed device gets none of the next token keys, whose wraps are hybrid"
 })
 
 test("a hardened cluster that continues without its quorum has hybrid wraps, for those too that come back", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await harden(cluster)
   await refreshed(cluster, "1.2")
   for (const at of [1, 2]) cluster.member(at).crash()

@@ -4,17 +4,17 @@
 import { expect, test } from "vitest"
 
 import type { SimulatedCoordinator } from "../../../cluster/simulate/world/coordinator.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 /** An election takes at least a second. */
 const NO_ELECTION_MS = 200
 
-function leaderOf(cluster: Cluster): number {
+function leaderOf(cluster: Scenario): number {
   return cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
 }
 
 /** Resolves when all members except `gone` follow one of them. */
-function othersAreLed(cluster: Cluster, gone: number): Promise<number> {
+function othersAreLed(cluster: Scenario, gone: number): Promise<number> {
   const others = cluster.running.filter((one) => one !== cluster.member(gone).coordinator)
   const { id } = cluster.member(gone)
   const leaders = (): Set<string | null> => new Set(others.map((one) => one.status().leader))
@@ -28,7 +28,7 @@ test.for<[string, (leader: SimulatedCoordinator) => Promise<void>]>([
   ["falls asleep", (leader) => leader.suspend()],
   ["closes", (leader) => leader.close()],
 ])("a leader that %s hands leadership over, and no election time-out passes", async ([, go]) => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const leader = leaderOf(cluster)
   const beganMs = cluster.nowMs
 
@@ -39,7 +39,7 @@ test.for<[string, (leader: SimulatedCoordinator) => Promise<void>]>([
 })
 
 test("a leader whose peers are all gone falls asleep without delay", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const leader = leaderOf(cluster)
   for (const [at, member] of cluster.members.entries()) if (at !== leader) member.crash()
   await cluster.runFor(15_000)
@@ -51,7 +51,7 @@ test("a leader whose peers are all gone falls asleep without delay", async () =>
 })
 
 test("a member that ends keeps the only vote unless another member has been connected for a while", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   await cluster.runFor(15_000)
   const votes = (): string[] =>
     cluster.status(0).members.flatMap(({ name, role }) => (role === "voter" ? [name] : []))
@@ -79,7 +79,7 @@ test("a member that ends keeps the only vote unless another member has been conn
 })
 
 test("a command-line process gets no vote, however long it runs", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.member(1).crash()
   cluster.member(1).start(true)
   await cluster.runFor(60_000)
@@ -94,7 +94,7 @@ test("a command-line process gets no vote, however long it runs", async () => {
 })
 
 test("a machine that refreshes falls asleep after the response has arrived", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.demand(1)
   await cluster.until("it is sent", () => cluster.world.server.counts.posts === 1)
 
@@ -104,7 +104,7 @@ test("a machine that refreshes falls asleep after the response has arrived", asy
 })
 
 test("a refresh without a response delays sleep for less than the system's limit", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.world.setRoute({ slowMs: 60_000 })
   cluster.demand(1)
   await cluster.until("it is sent", () => cluster.world.server.counts.posts === 1)
@@ -116,7 +116,7 @@ test("a refresh without a response delays sleep for less than the system's limit
 })
 
 test("a member that falls asleep sends no refresh, and has the token of the others when it wakes up", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(1).suspend())
   cluster.demand(1, true)
   await cluster.runFor(5_000)
@@ -134,7 +134,7 @@ test("a member that falls asleep sends no refresh, and has the token of the othe
 })
 
 test("a machine that has stayed awake after all refreshes again when it is notified, or after a while", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(1).suspend())
   cluster.at(1).resume()
   cluster.demand(1, true)
@@ -154,7 +154,7 @@ test.for<[string, (voter: SimulatedCoordinator) => Promise<void>]>([
 ])(
   "a voter that %s keeps its vote if its peer is connected but doesn't respond",
   async ([, go]) => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     await cluster.runFor(60_000)
     cluster.member(1).sleep()
     expect(cluster.status(0).members[1]?.connected).toBe(true)

@@ -5,10 +5,10 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 /** Returns which of three members leads, and the other two. */
-function roles(cluster: Cluster): readonly [leader: number, one: number, other: number] {
+function roles(cluster: Scenario): readonly [leader: number, one: number, other: number] {
   const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
   return [leader, (leader + 1) % 3, (leader + 2) % 3]
 }
@@ -17,7 +17,7 @@ function roles(cluster: Cluster): readonly [leader: number, one: number, other: 
 test.each(["full", "witness"])(
   "a former leader that restarts from a backup is recognised by a %s member",
   async (capability) => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     await cluster.runFor(5_000)
     const [a, c, b] = roles(cluster)
     if (capability === "witness") {
@@ -47,7 +47,7 @@ test.each(["full", "witness"])(
 test.each(["sleeps", "leaves"])(
   "a laptop that was closed while the other one %s follows the witness that has the vote now",
   async (how) => {
-    const cluster = await Cluster.loggedIn({ members: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1 })
     await cluster.admit(0, "witness")
     const laptop = await cluster.admit(0, "full")
     await cluster.until("it has the token", () => cluster.at(laptop).token()?.generation === 1)
@@ -68,7 +68,7 @@ test.each(["sleeps", "leaves"])(
 )
 
 test("the only member that holds the login continues after a recovery, if its store was restored", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.admit(0, "witness")
   await cluster.runFor(11_000)
   await cluster.finish(cluster.at(0).suspend())
@@ -87,7 +87,7 @@ test("the only member that holds the login continues after a recovery, if its st
 })
 
 test("a member that restarts after a logout asks for a login, although the log is silent", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(5_000)
   await cluster.finish(cluster.at(0).logout())
   await cluster.runFor(60_000)
@@ -112,7 +112,7 @@ test.each([
 ])(
   "with one of three voters silent, the voter with the longer log is elected (silent, behind, witness: %i, %i, %i)",
   async (lost, behind, witness) => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     await cluster.finish(cluster.at(witness).renounce())
     const has = (at: number, generation: number): boolean =>
       cluster.at(at).token()?.generation === generation
@@ -138,7 +138,7 @@ test.each([
 )
 
 test("a refresh that an owner-only leader asked for is tried again after a failure", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const reader = await cluster.admit(0, "owner-only")
   await cluster.runFor(11_000)
   await cluster.finish(cluster.at(0).suspend())
@@ -156,7 +156,7 @@ test("a refresh that an owner-only leader asked for is tried again after a failu
 // The member had lost its log, but couldn't write that down because its disk was full. So it stayed
 // silent. With the leader's vote it would have been a quorum that never decides anything again.
 test("a leader that leaves does not hand its vote to a member that acknowledges nothing", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const [leader, silent, other] = roles(cluster)
   const image = cluster.member(silent).disk.image()
   cluster.demand(leader, true)
@@ -182,7 +182,7 @@ test("a leader that leaves does not hand its vote to a member that acknowledges 
 // Only the member that is away could tell it what it has forgotten. With its vote, the third member
 // would use the old token again.
 test("a member restored from a backup does not vote in a term in which it may have voted", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(5_000)
   const [leader, restored, behind] = roles(cluster)
   const image = cluster.member(restored).disk.image()
@@ -211,7 +211,7 @@ test.each([
 ])(
   "a member that decided alone and is restored from a backup learns that from %s, and sends no old token",
   async (_, isNoticed) => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     const image = cluster.member(0).disk.image()
     cluster.demand(0, true)
     await cluster.until("both have the next pair", () => cluster.all("1.2"))
@@ -232,8 +232,8 @@ test.each([
 )
 
 /** Two devices. The first one decides alone, and is off while its disk goes to another place. */
-async function movedDisk(isOld: boolean, sleeps = false): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+async function movedDisk(isOld: boolean, sleeps = false): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   const [moved, other] = [cluster.member(0), cluster.member(1)]
   const image = moved.disk.image()
   if (isOld) {
@@ -303,12 +303,12 @@ test.each([false, true])(
   },
 )
 
-function voters(cluster: Cluster): number {
+function voters(cluster: Scenario): number {
   return cluster.status(0).members.filter(({ role }) => role === "voter").length
 }
 
 test("a member whose backup is older than its cluster sends no old token, and the others continue", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.runFor(1_000)
   const image = cluster.member(0).disk.image()
   const others = [await cluster.admit(0), await cluster.admit(0)]
@@ -332,7 +332,7 @@ test("a member whose backup is older than its cluster sends no old token, and th
 // The cluster had the same leader all the time. So as soon as the restored member leads alone, its
 // term is one higher than the cluster's.
 test("a member whose old backup says that it decides alone learns from one device that this is over, and sends no old token", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   const image = cluster.member(0).disk.image()
   await cluster.admit(0)
   await cluster.until("all vote", () => voters(cluster) === 3, 900_000)
@@ -353,7 +353,7 @@ test("a member whose old backup says that it decides alone learns from one devic
 // The laptop may only read tokens, so it isn't believed. But because of its higher term, the
 // restored member has to be elected again before it hears from the phone.
 test("a member whose old backup says that it decides alone believes the device that answers last, and sends no old token", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   const [restored, phone] = [0, 1]
   const laptop = await cluster.admit(restored, "owner-only")
   const image = cluster.member(restored).disk.image()
@@ -389,7 +389,7 @@ test("a member whose old backup says that it decides alone believes the device t
 test.each(["confirm", "strict"] as const)(
   "the only device doesn't repeat a request after its disk was restored to a time when the response was missing: %s",
   async (type) => {
-    const cluster = await Cluster.loggedIn({ members: 1, policy: { type }, lastResort: "resend" })
+    const cluster = await Scenario.loggedIn({ members: 1, policy: { type }, lastResort: "resend" })
     cluster.world.setRoute({ requestLost: 1 })
     cluster.demand(0, true)
     await cluster.until("in doubt", () => cluster.stages()[0] === "ready in_doubt", 200_000)
@@ -415,7 +415,7 @@ test.each(["confirm", "strict"] as const)(
 
 // Found by the simulator, seed 296. The member got no response, and was then rejected forever.
 test("a member that lost its log while there was no quorum is admitted again as soon as there is one", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(5_000)
   const [, away, lost] = roles(cluster)
   cluster.member(away).crash()
@@ -433,7 +433,7 @@ test("a member that lost its log while there was no quorum is admitted again as 
 })
 
 test("the only device refreshes without waiting for others", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   cluster.member(0).crash()
   cluster.member(0).start()
   await cluster.until("it has its token", () => cluster.all("1.1"))
@@ -443,7 +443,7 @@ test("the only device refreshes without waiting for others", async () => {
 })
 
 test("a member that is closed while it waits for what the others remember sends nothing afterwards", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.member(1).crash()
   cluster.member(0).crashMachine()
   cluster.member(0).start()
@@ -458,7 +458,7 @@ test("a member that is closed while it waits for what the others remember sends 
 })
 
 test("a member that decides alone refreshes after a second although no other device answers", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.member(1).crash()
   cluster.member(0).crashMachine()
   cluster.member(0).start()

@@ -3,26 +3,26 @@
 
 import { describe, expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const HOUR_MS = 3_600_000
 /** A program that has run this long isn't just a command. The others leave their vote to it. */
 const STAYING_MS = 10_000
 
 /** Returns the roles of all members as this member sees them, such as `m0 voter`. */
-const roles = (cluster: Cluster, seenBy: number): string =>
+const roles = (cluster: Scenario, seenBy: number): string =>
   cluster
     .status(seenBy)
     .members.map(({ name, role }) => `${name} ${role}`)
     .join(", ")
 
-const isOut = (cluster: Cluster, at: number): boolean => cluster.status(at).cause === "removed"
+const isOut = (cluster: Scenario, at: number): boolean => cluster.status(at).cause === "removed"
 
 /**
  * Lets time pass while a caller uses the login now and then, because some changes only happen when
  * there is something to do.
  */
-async function pass(cluster: Cluster, ms: number, at = 0): Promise<void> {
+async function pass(cluster: Scenario, ms: number, at = 0): Promise<void> {
   for (const endMs = cluster.nowMs + ms; cluster.nowMs < endMs;) {
     cluster.demand(at, true)
     await cluster.runFor(Math.min(HOUR_MS, endMs - cluster.nowMs))
@@ -31,7 +31,7 @@ async function pass(cluster: Cluster, ms: number, at = 0): Promise<void> {
 
 describe("a removed member", () => {
   test("a removed member is told so, has no token, stays silent, and remembers it after a restart", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     await cluster.finish(cluster.at(0).remove(cluster.member(2).id, false))
 
     await cluster.until("it knows", () => isOut(cluster, 2))
@@ -48,7 +48,7 @@ describe("a removed member", () => {
   })
 
   test("a member that was removed while away is told so when it returns, and cannot readmit itself", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     cluster.member(2).crash()
     await cluster.runFor(5_000)
     await cluster.finish(cluster.at(0).remove(cluster.member(2).id, false))
@@ -64,7 +64,7 @@ describe("a removed member", () => {
   })
 
   test("a removed leader leads until the others can do without it", async () => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     await cluster.finish(cluster.at(1).remove(cluster.member(0).id, false))
 
     await cluster.until("it knows", () => isOut(cluster, 0))
@@ -76,7 +76,7 @@ describe("a removed member", () => {
 
 describe("a member that leaves", () => {
   test("a member that leaves is done once the others no longer need it", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
     const other = leader === 0 ? 1 : 0
 
@@ -90,7 +90,7 @@ describe("a member that leaves", () => {
   })
 
   test("the last voter cannot leave until another member can take its vote", async () => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     cluster.member(1).crash()
     await cluster.runFor(5_000)
     await expect(cluster.finish(cluster.at(0).leave())).rejects.toMatchObject({
@@ -104,7 +104,7 @@ describe("a member that leaves", () => {
   })
 
   test("a member that may be sending the refresh token cannot leave", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     // `leave` waits a few seconds for the response.
     cluster.world.setRoute({ slowMs: 25_000 })
     cluster.demand(1, true)
@@ -119,7 +119,7 @@ describe("a member that leaves", () => {
 
 describe("the voters of a cluster", () => {
   test("a cluster has three voters once three devices have stayed for a while", async () => {
-    const cluster = await Cluster.loggedIn({ members: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1 })
     await cluster.admit(0)
     await cluster.admit(0)
     expect(roles(cluster, 0)).toBe("m0 voter, m1 learner, m2 learner")
@@ -130,7 +130,7 @@ describe("the voters of a cluster", () => {
   })
 
   test("a device that is away for days loses its vote, stays a member, and votes again when it is back", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 7_200 })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 7_200 })
     cluster.member(2).crash()
 
     await pass(cluster, 70 * HOUR_MS)
@@ -144,7 +144,7 @@ describe("the voters of a cluster", () => {
   })
 
   test("of two devices the one that stays awake has the vote", async () => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     await cluster.runFor(STAYING_MS)
 
     await cluster.finish(cluster.at(0).suspend())
@@ -162,7 +162,7 @@ describe("the voters of a cluster", () => {
   test.each([0, 1, 2])(
     "three voters become one when m%i is away and another one closes",
     async (away) => {
-      const cluster = await Cluster.loggedIn()
+      const cluster = await Scenario.loggedIn()
       const [sleeps = 0, stays = 0] = [0, 1, 2].filter((at) => at !== away)
       cluster.member(away).crash()
       await cluster.runFor(STAYING_MS)
@@ -177,7 +177,7 @@ describe("the voters of a cluster", () => {
   )
 
   test("three voters stay three when one is away and the connection to another breaks for a moment", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     await cluster.runFor(STAYING_MS)
     cluster.world.network.setFaults({ delayMs: [300, 300], noticeMs: [1, 1] })
     const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
@@ -201,7 +201,7 @@ describe("the voters of a cluster", () => {
 // Found by the simulator, seed 214. The device closed the connection to a leader that it didn't
 // know, and never caught up.
 test("a device that was away learns about a new leader from the members that it knows", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   cluster.member(1).crash()
   const newcomer = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
@@ -218,7 +218,7 @@ test("a device that was away learns about a new leader from the members that it 
 })
 
 test("a witness votes and stores the log, opens no token, and lets one of two devices refresh", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const phone = await cluster.admit(0)
   const witness = await cluster.admit(0, "witness")
   await pass(cluster, 2 * HOUR_MS)

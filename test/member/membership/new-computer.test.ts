@@ -6,7 +6,7 @@ import { expect, test } from "vitest"
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { Introductions } from "../../../src/core/ports/transport.ts"
 import { type MemberRelease, TODAY } from "../../../cluster/simulate/world/member-release.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
@@ -21,9 +21,9 @@ async function replaced(
   goes: "leaves" | "is removed" = "leaves",
   program = TODAY,
   isHardened = false,
-): Promise<Cluster> {
+): Promise<Scenario> {
   const programs = [program]
-  const cluster = await Cluster.loggedIn({ members: 1, lifetimeSeconds: 3_600, programs })
+  const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: 3_600, programs })
   for (let at = 1; at < devices; at += 1) await cluster.admit(0)
   await cluster.until("all have the login", () => cluster.all("1.1"))
   await cluster.runFor(MINUTE_MS)
@@ -88,7 +88,7 @@ test("two devices that were off find the devices that a newcomer has admitted", 
 })
 
 test("a device that is away and knows only one of the others is named, so that this one does not go first", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   await cluster.admit(0)
   await cluster.runFor(MINUTE_MS)
   const [old, laptop] = [cluster.member(0).id, cluster.member(1).id]

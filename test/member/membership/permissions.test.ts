@@ -12,10 +12,10 @@ import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { signEntry } from "../../../src/member/state/signed-entries.ts"
 import { nextKeys } from "../../../src/member/state/token-keys.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 /** Sends the leader an entry that this member signed, and waits for the result. */
-async function says(cluster: Cluster, at: number, entry: LogEntry): Promise<void> {
+async function says(cluster: Scenario, at: number, entry: LogEntry): Promise<void> {
   const { id: by } = cluster.member(at)
   const after = newestPosition(cluster.state(at).auditLog)
   const identity = identityFrom(createHash("sha512").update(`member ${at}`).digest())
@@ -30,13 +30,13 @@ async function says(cluster: Cluster, at: number, entry: LogEntry): Promise<void
   await cluster.runFor(3_000)
 }
 
-const membersOf = (cluster: Cluster): readonly string[] =>
+const membersOf = (cluster: Scenario): readonly string[] =>
   cluster.status(0).members.map(({ capability, id }) => `${id} ${capability}`)
 
 test.each<Capability>(["witness", "owner-only"])(
   "a member that is %s goes on although it can't read the client's secret",
   async (capability) => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     const at = await cluster.admit(0, capability)
     const settings = { ...cluster.settings(), clientAuthentication: "client_secret_basic" } as const
     await cluster.finish(cluster.at(0).configure(settings, "secret"))
@@ -51,13 +51,13 @@ test.each<Capability>(["witness", "owner-only"])(
 )
 
 describe.each<Capability>(["witness", "owner-only"])("a member that is %s", (capability) => {
-  let cluster: Cluster
+  let cluster: Scenario
   let at: number
   let self: string
   let state: ClusterState
 
   beforeEach(async () => {
-    cluster = await Cluster.loggedIn()
+    cluster = await Scenario.loggedIn()
     at = await cluster.admit(0, capability)
     await cluster.runFor(5_000)
     self = cluster.member(at).id

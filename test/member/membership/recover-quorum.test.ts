@@ -8,43 +8,43 @@ import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import type { RecoverPreview } from "../../../src/core/ports/commands.ts"
 import { verifyAuditLog } from "../../../src/admin/audit.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
-import { Cluster, type ClusterOptions } from "../../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const NOTHING_LOST = { sentTwice: 0, revoked: 0, rejected: 0 }
 
-async function recover(cluster: Cluster, at: number, preview = false): Promise<RecoverPreview> {
+async function recover(cluster: Scenario, at: number, preview = false): Promise<RecoverPreview> {
   const told = cluster.at(at).recover(preview)
   await cluster.finish(told)
   return told
 }
 
-async function recovered(cluster: Cluster, at: number): Promise<void> {
+async function recovered(cluster: Scenario, at: number): Promise<void> {
   expect(await recover(cluster, at)).toMatchObject({ type: "possible" })
   const isLeader = (): boolean => cluster.member(at).coordinator?.status().role === "leader"
   await cluster.until("it decides alone", isLeader)
 }
 
 /** Members 1 and 2 are lost. */
-async function survivor(options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn(options)
+async function survivor(options: ScenarioOptions = {}): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn(options)
   await cluster.runFor(1_000)
   crash(cluster, 1, 2)
   await cluster.runFor(5_000)
   return cluster
 }
 
-function crash(cluster: Cluster, ...members: readonly number[]): void {
+function crash(cluster: Scenario, ...members: readonly number[]): void {
   for (const at of members) cluster.member(at).crash()
 }
 
-const partition = (cluster: Cluster, ...groups: readonly (readonly number[])[]): void =>
+const partition = (cluster: Scenario, ...groups: readonly (readonly number[])[]): void =>
   cluster.world.network.partition(groups.map((group) => group.map((at) => cluster.member(at).id)))
 
 /**
  * Checks that all members run, agree, and have this pair, and that the server has issued no newer
  * one.
  */
-async function converged(cluster: Cluster, currentPair: string): Promise<void> {
+async function converged(cluster: Scenario, currentPair: string): Promise<void> {
   const { length } = cluster.members
   const one = (): boolean =>
     cluster.running.length === length && new Set(cluster.running.map(leaderOf)).size === 1
@@ -53,7 +53,7 @@ async function converged(cluster: Cluster, currentPair: string): Promise<void> {
   expect(cluster.heads()).toEqual(Array.from({ length }, () => currentPair))
 }
 
-const leaderOf = (member: Cluster["running"][number]): string | null => member.status().leader
+const leaderOf = (member: Scenario["running"][number]): string | null => member.status().leader
 
 test("after two of three members are lost the third one can continue, and a returning one follows it", async () => {
   const cluster = await survivor()
@@ -79,7 +79,7 @@ test("after two of three members are lost the third one can continue, and a retu
 })
 
 test("tokens that the other members committed meanwhile are adopted after a recovery when one of them returns", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   partition(cluster, [0], [1, 2])
   for (const currentPair of ["1.2", "1.3", "1.4"]) {
@@ -107,7 +107,7 @@ test("tokens that the other members committed meanwhile are adopted after a reco
 })
 
 test("after a recovery the open refresh lock of a lost member is in doubt, and its response is used when it returns", async () => {
-  const cluster = await Cluster.loggedIn({ lastResort: "resend" })
+  const cluster = await Scenario.loggedIn({ lastResort: "resend" })
   await cluster.runFor(1_000)
   cluster.demand(1, true)
   await cluster.until("it was sent", () => cluster.world.server.counts.posts === 1)
@@ -128,7 +128,7 @@ test("after a recovery the open refresh lock of a lost member is in doubt, and i
 })
 
 test("when two members recover at once, one wins and the other joins it with its tokens", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   partition(cluster, [0], [1], [2])
   await cluster.runFor(1_000)
@@ -149,7 +149,7 @@ test("when two members recover at once, one wins and the other joins it with its
 
 describe("a recovery is rejected", () => {
   test("a recovery is needless while a quorum answers", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     crash(cluster, 2)
     await cluster.runFor(1_000)
 
@@ -159,7 +159,7 @@ describe("a recovery is rejected", () => {
   })
 
   test("a recovery is rejected where another member has a newer log, and that member is named", async () => {
-    const cluster = await Cluster.loggedIn({ members: 5 })
+    const cluster = await Scenario.loggedIn({ members: 5 })
     await cluster.runFor(1_000)
     partition(cluster, [0], [1, 2, 3, 4])
     cluster.demand(1, true)
@@ -181,8 +181,8 @@ describe("a recovery is rejected", () => {
 })
 
 describe("a member that recovered the cluster and then restarts from an older backup", () => {
-  async function restored(): Promise<Cluster> {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  async function restored(): Promise<Scenario> {
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     await cluster.runFor(1_000)
     const backup = cluster.member(0).disk.image()
     cluster.demand(0, true)
@@ -223,7 +223,7 @@ describe("a member that recovered the cluster and then restarts from an older ba
 test("a recovery at any moment sends no refresh token twice and loses no pair", async () => {
   for (let seed = 1; seed <= 15; seed += 1) {
     const random = seededRandom(seed)
-    const cluster = await Cluster.loggedIn({ real: false })
+    const cluster = await Scenario.loggedIn({ real: false })
     const some = (): number => randomIntBelow(random, 3)
     const survivor = some()
     for (let act = 0; act < 6; act += 1) {

@@ -8,13 +8,13 @@ import {
   type StaleDiskGuardOptions,
 } from "../../../src/member/membership/old-disk.ts"
 import { Rejoin, type RejoinOptions } from "../../../src/member/membership/rejoin.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
-const incarnations = (cluster: Cluster, seenBy: number): readonly string[] =>
+const incarnations = (cluster: Scenario, seenBy: number): readonly string[] =>
   cluster.status(seenBy).members.map(({ id, name, role }) => `${name}.${id.split(".")[1]} ${role}`)
 
 test("a member that restarts from an older backup is recognised by what it had acknowledged, and gets the log again", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   const backup = cluster.member(2).disk.image()
   cluster.demand(0, true)
@@ -37,7 +37,7 @@ test("a member that restarts from an older backup is recognised by what it had a
 })
 
 test("the open refresh lock of a member that restarts from a backup is in doubt, and its token is not sent again", async () => {
-  const cluster = await Cluster.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
+  const cluster = await Scenario.loggedIn({ lastResort: "resend", lifetimeSeconds: 300 })
   await cluster.runFor(1_000)
   const holder = cluster.members.findIndex(({ id }) => id !== cluster.status(0).leader)
   const backup = cluster.member(holder).disk.image()
@@ -54,7 +54,7 @@ test("the open refresh lock of a member that restarts from a backup is in doubt,
 })
 
 test("a member that keeps claiming to have lost its disk is readmitted only now and then, and can be removed", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const at = await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
   const { id } = cluster.member(at)
@@ -81,7 +81,7 @@ test("a member that keeps claiming to have lost its disk is readmitted only now 
 test.each([true, false])(
   "a member whose disk rejected its admission doesn't ask for another one, and is back after a restart (written: %s)",
   async (written) => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     await cluster.runFor(1_000)
     const member = cluster.member(2)
     const backup = member.disk.image()
@@ -141,7 +141,7 @@ test("a member that lost its log believes that it was removed 70 s after it last
 })
 
 test("a member that is closed while it waits to be admitted again asks no other member any more", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   const member = cluster.member(2)
   const backup = member.disk.image()

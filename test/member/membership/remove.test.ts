@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 import { Apart } from "../../simulations/storage-household.ts"
 
 test("after a removal the other members have a new pair that the removed member cannot open", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const removed = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
   const { id } = cluster.status(removed).members.find(({ self }) => self) ?? { id: "" }
@@ -23,7 +23,7 @@ test("after a removal the other members have a new pair that the removed member 
 
 // A profile whose journal has a response may not join again.
 test("a member that is removed just after its refresh keeps no response that the log has", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const removed = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
   const responses = () => cluster.member(removed).disk.openJournal().answered().length
@@ -40,7 +40,7 @@ test("a member that is removed just after its refresh keeps no response that the
 // A counterexample from the model. After the removal a new refresh lock began at once, and the
 // strict server revoked the login because the removed member had already used the token.
 test("after the removal of a holder that may have sent the token, no other member sends it without need", async () => {
-  const cluster = await Cluster.loggedIn({ courierSurvives: false })
+  const cluster = await Scenario.loggedIn({ courierSurvives: false })
   const holder = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
   const { id } = cluster.status(holder).members.find(({ self }) => self) ?? { id: "" }
@@ -56,7 +56,7 @@ test("after the removal of a holder that may have sent the token, no other membe
 })
 
 test("two members that are removed at the same time are both out, and the others can still open the tokens", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const came = [await cluster.admit(0), await cluster.admit(0)]
   await cluster.until("they have the token", () => cluster.all("1.1"))
   const ids = came.map((at) => cluster.status(at).members.find(({ self }) => self)?.id ?? "")
@@ -74,7 +74,7 @@ test("two members that are removed at the same time are both out, and the others
 })
 
 test("a member that has just started removes a device whose admission it hasn't applied yet", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   // The admission must follow the snapshot of the login.
   await cluster.runFor(1_000)
   const { id } = cluster.member(await cluster.admit(0))
@@ -110,7 +110,7 @@ test("a device can remove a new storage witness as soon as it knows a leader", a
 })
 
 test("after a revocation every member asks for a new login", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
 
   const revoked = cluster.at(1).revoke()
   await cluster.finish(revoked)
@@ -123,7 +123,7 @@ test("after a revocation every member asks for a new login", async () => {
 })
 
 test("a pair that was received before a removal and committed after it is encrypted with the new keys", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const removed = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
   const { id } = cluster.status(removed).members.find(({ self }) => self) ?? { id: "" }
@@ -151,9 +151,9 @@ test("a pair that was received before a removal and committed after it is encryp
  * request.
  */
 async function removedWhileSending(
-  before: (cluster: Cluster, holder: number) => void = () => {},
-): Promise<{ cluster: Cluster; holder: number }> {
-  const cluster = await Cluster.loggedIn()
+  before: (cluster: Scenario, holder: number) => void = () => {},
+): Promise<{ cluster: Scenario; holder: number }> {
+  const cluster = await Scenario.loggedIn()
   const holder = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
   cluster.world.setRoute({ slowMs: 20_000 })
@@ -167,13 +167,13 @@ async function removedWhileSending(
   return { cluster, holder }
 }
 
-const others = (cluster: Cluster): readonly string[] => cluster.heads().slice(0, 3)
+const others = (cluster: Scenario): readonly string[] => cluster.heads().slice(0, 3)
 
 /**
  * The others get the pair of the removed member, and then one that it doesn't know. @returns the
  * state long afterwards.
  */
-async function saved(cluster: Cluster): Promise<unknown> {
+async function saved(cluster: Scenario): Promise<unknown> {
   const have = (currentPair: string) => () => others(cluster).every((one) => one === currentPair)
   await cluster.until("they have its pair", have("1.2"), 60_000)
   await cluster.until("its copy is superseded", have("1.3"), 180_000)
@@ -219,7 +219,7 @@ describe("the pair that a removed member's refresh worker still brings", () => {
   test.each([false, true])(
     "a removed leader hands in the pair that only its own log has (restarted: %s)",
     async (restarts) => {
-      const cluster = await Cluster.loggedIn()
+      const cluster = await Scenario.loggedIn()
       const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
       const rest = [0, 1, 2].filter((at) => at !== leader)
       cluster.world.setRoute({ slowMs: 5_000 })
@@ -253,7 +253,7 @@ describe("the pair that a removed member's refresh worker still brings", () => {
 })
 
 test("a device is removed although it came back under a new ID meanwhile, as after a recovery", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const [survivor, other] = [await cluster.admit(0), await cluster.admit(0)]
   await cluster.runFor(5_000)
   cluster.member(0).crash()
@@ -272,7 +272,7 @@ test("a device is removed although it came back under a new ID meanwhile, as aft
 })
 
 test("a removed leader doesn't report a login that it could not commit", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const { network } = cluster.world
   const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
   const { id } = cluster.member(leader)

@@ -4,7 +4,8 @@ import { expect, test } from "vitest"
 
 import { TODAY } from "../../../cluster/simulate/world/member-release.ts"
 import type { TransportHandlers } from "../../../src/core/ports/transport.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
+import { NO_KEEP_ALIVE } from "../../helpers/without-timers.ts"
 
 const HOUR_MS = 3_600_000
 
@@ -21,7 +22,7 @@ async function twoDevices() {
       },
     })
   const programs = [{ ...TODAY, coordinator }]
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1, programs })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1, programs, ...NO_KEEP_ALIVE })
   await cluster.runFor(15_000)
   const { id } = cluster.member(1)
   /** Returns how often the device is called within an hour after the action. */

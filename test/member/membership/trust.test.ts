@@ -11,7 +11,7 @@ import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
 import { encodeAdmission } from "../../../src/io/wire/admission.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"
 import { speakFor, sendAs } from "../../helpers/liar.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 /** Higher than any honest value, but not rejected by the message format. */
 const FAR = 2 ** 40
@@ -21,7 +21,7 @@ const NO_STANDING = { type: "standing", incarnation: 0, term: 0, index: 0, decid
  * The lying member is gone, the others are restarted, and a caller needs the next token. @returns
  * the tokens that they then have.
  */
-async function later(cluster: Cluster, liar: Transport): Promise<readonly string[]> {
+async function later(cluster: Scenario, liar: Transport): Promise<readonly string[]> {
   await cluster.runFor(5_000)
   await liar.close()
   for (const member of cluster.members.filter(({ running }) => running)) {
@@ -35,7 +35,7 @@ async function later(cluster: Cluster, liar: Transport): Promise<readonly string
 }
 
 /** A message with a log that is longer than the true one, and in which no user is logged in. */
-function emptied(cluster: Cluster): WireMessage {
+function emptied(cluster: Scenario): WireMessage {
   const voters = [0, 1, 2].map((at) => cluster.member(at).id).toSorted()
   const data = encodeState({ ...cluster.state(0), epoch: 7, pair: null })
   const term = cluster.raft(0).term + 5
@@ -44,11 +44,11 @@ function emptied(cluster: Cluster): WireMessage {
 }
 
 describe.each<Capability>(["witness", "owner-only"])("a learner that is %s", (capability) => {
-  let cluster: Cluster
+  let cluster: Scenario
   let liar: Transport
 
   beforeEach(async () => {
-    cluster = await Cluster.loggedIn()
+    cluster = await Scenario.loggedIn()
     const at = await cluster.admit(0, capability)
     await cluster.runFor(5_000)
     liar = await speakFor(cluster, at)
@@ -101,7 +101,7 @@ describe.each<Capability>(["witness", "owner-only"])("a learner that is %s", (ca
 })
 
 test("a witness cannot remove the only device that holds the login", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const liar = await speakFor(cluster, await cluster.admit(0, "witness"))
   liar.approve([], [cluster.member(0).id])
 
@@ -109,7 +109,7 @@ test("a witness cannot remove the only device that holds the login", async () =>
 })
 
 test("a member that waits to be readmitted accepts no other cluster's log", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   const witness = await cluster.admit(0, "witness")
   await cluster.runFor(1_000)
   const backup = cluster.member(0).disk.image()
@@ -141,7 +141,7 @@ test("a member that waits to be readmitted accepts no other cluster's log", asyn
 
 // According to its disk, no other member could have removed it without its own vote.
 test("a member that decided alone, was removed and restarts from a backup learns of its removal from a device that it knows", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   await cluster.runFor(1_000)
   const backup = cluster.member(0).disk.image()
   await cluster.finish(cluster.at(1).remove(cluster.member(0).id, false))
@@ -155,7 +155,7 @@ test("a member that decided alone, was removed and restarts from a backup learns
 })
 
 test("a device is believed although it cannot be known whether the entry that admitted it was committed", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   const newcomer = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
@@ -175,7 +175,7 @@ test("a device is believed although it cannot be known whether the entry that ad
 })
 
 test("any member can tell another one that it has left", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   for (const capability of ["full", "witness", "owner-only"] as const)
     await cluster.admit(0, capability)
   await cluster.runFor(5_000)
@@ -194,7 +194,7 @@ test.each([
 ])(
   "a witness %s while a device was away is followed when another device names it",
   async (_, isKnown) => {
-    const cluster = await Cluster.loggedIn({ members: 1, learners: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
     if (isKnown) await cluster.admit(0, "witness")
     await cluster.runFor(1_000)
     cluster.member(1).crash()

@@ -5,10 +5,10 @@ import { expect, test } from "vitest"
 
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import { losing } from "../../helpers/lossy-release.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 test("a member whose leader has stopped answering checks the connections that are still open", async () => {
-  const cluster = new Cluster()
+  const cluster = new Scenario()
   const { network } = cluster.world
   const asked = new Set<MemberId>()
   const transport = network.transport.bind(network)
@@ -39,7 +39,7 @@ test("an idle member catches up if its leader has gone, and it doesn't know the 
   let deaf: MemberId | null = null
   const programs = [losing((to) => to === deaf)]
   const options = { members: 1, learners: 2, lifetimeSeconds: 7_200, programs }
-  const cluster = await Cluster.loggedIn(options)
+  const cluster = await Scenario.loggedIn(options)
   await cluster.runFor(60_000)
   deaf = cluster.member(1).id
   const newcomer = await cluster.admit(0)

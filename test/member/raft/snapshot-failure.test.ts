@@ -2,12 +2,12 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 // Found by the model. The record was gone but the refresh lock wasn't. After a restart the member
 // reported a doubt about a pair that the log already had.
 test("the response of a refresh stays in the journal if the snapshot with its pair could not be written", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   const { disk } = cluster.member(0)
   const rows = (): readonly string[] =>
@@ -24,7 +24,7 @@ test("the response of a refresh stays in the journal if the snapshot with its pa
 
 // The error once said that the session had been closed.
 test("a login fails with a store error if the disk fails during it", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   cluster.member(0).disk.plan(1, { type: "io-error", written: false })
 
   await expect(cluster.login(0)).rejects.toMatchObject({ kind: "store" })

@@ -3,12 +3,13 @@
 import { expect, test } from "vitest"
 import { TERM_MAX } from "../../../src/core/raft/sanity.ts"
 import { createTermValidator } from "../../../src/member/raft/runner.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 test("a member that claims the highest possible term does not stop elections", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const liar = cluster.member(2)
   liar.crash()
+  cluster.waive(1, "the test forges Raft messages")
   const transport = cluster.world.network.transport(liar.id)
   await transport.start({ message: () => {}, peer: () => {} })
   await cluster.runFor(1_000)
@@ -40,10 +41,11 @@ test("a far higher term is accepted at once, and a second one only after a minut
 })
 
 test("a learner that keeps raising the term does not keep the others from refreshing", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const liar = cluster.member(await cluster.admit(0, "witness"))
   await cluster.runFor(5_000)
   liar.crash()
+  cluster.waive(1, "the test forges Raft messages")
   const transport = cluster.world.network.transport(liar.id)
   await transport.start({ message: () => {}, peer: () => {} })
   await cluster.runFor(1_000)

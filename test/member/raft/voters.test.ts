@@ -3,38 +3,38 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 3_600_000
 
-const voters = (cluster: Cluster, seenBy: number): readonly string[] =>
+const voters = (cluster: Scenario, seenBy: number): readonly string[] =>
   cluster
     .status(seenBy)
     .members.filter(({ role }) => role === "voter")
     .map(({ name }) => name)
 
-async function close(cluster: Cluster, at: number): Promise<void> {
+async function close(cluster: Scenario, at: number): Promise<void> {
   await cluster.finish(cluster.at(at).close())
   cluster.member(at).crash()
 }
 
-async function refresh(cluster: Cluster, at: number): Promise<void> {
+async function refresh(cluster: Scenario, at: number): Promise<void> {
   const before = cluster.at(at).token()?.generation ?? 0
   cluster.demand(at, true)
   await cluster.until(`m${at} refreshes`, () => (cluster.at(at).token()?.generation ?? 0) > before)
 }
 
 /** Three voters, of which `absent` has lost power. */
-async function withOneAbsent(absent: number): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 7_200, real: false })
+async function withOneAbsent(absent: number): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 7_200, real: false })
   await cluster.runFor(MINUTE_MS)
   cluster.member(absent).crashMachine()
   await cluster.runFor(MINUTE_MS)
   return cluster
 }
 
-type Interruption = (cluster: Cluster, second: number, staying: number) => Promise<void>
+type Interruption = (cluster: Scenario, second: number, staying: number) => Promise<void>
 
 const INTERRUPTIONS: Readonly<Record<string, Interruption>> = {
   async restarts(cluster, second, staying) {
@@ -118,7 +118,7 @@ test("a member that has been absent for more than 72 hours regains no vote, even
 })
 
 test("a member that never voted gets no vote while it is absent", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1, learners: 2, real: false })
+  const cluster = await Scenario.loggedIn({ members: 1, learners: 2, real: false })
   cluster.member(2).crashMachine()
 
   await cluster.runFor(MINUTE_MS)

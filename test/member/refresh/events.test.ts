@@ -3,9 +3,9 @@
 import { expect, test } from "vitest"
 
 import type { AttemptEvent } from "../../../src/core/ports/coordinator.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
-function attemptsOf(cluster: Cluster, at: number): AttemptEvent[] {
+function attemptsOf(cluster: Scenario, at: number): AttemptEvent[] {
   const events: AttemptEvent[] = []
   cluster.at(at).subscribe((event) => {
     if (event.type === "attempt") events.push(event)
@@ -14,7 +14,7 @@ function attemptsOf(cluster: Cluster, at: number): AttemptEvent[] {
 }
 
 test("the member that refreshed emits the event, with the duration of the request and of its refresh lock", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const [first, second] = [attemptsOf(cluster, 0), attemptsOf(cluster, 1)]
   cluster.world.setRoute({ slowMs: 1_000 })
 
@@ -29,7 +29,7 @@ test("the member that refreshed emits the event, with the duration of the reques
 })
 
 test("each failed refresh at a busy server emits one event", async () => {
-  const cluster = await Cluster.loggedIn({ members: 1 })
+  const cluster = await Scenario.loggedIn({ members: 1 })
   const events = attemptsOf(cluster, 0)
   cluster.world.server.setFaults({ throttled: true, retryAfterSeconds: 5 })
 
@@ -42,7 +42,7 @@ test("each failed refresh at a busy server emits one event", async () => {
 })
 
 test("an attempt whose refresh worker died is reported by the next run, without a duration", async () => {
-  const cluster = await Cluster.loggedIn({ courierSurvives: false })
+  const cluster = await Scenario.loggedIn({ courierSurvives: false })
   cluster.world.setRoute({ slowMs: 1_000 })
   cluster.demand(0)
   await cluster.until("it is sent", () => cluster.member(0).carrying)

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest"
 
 import { refreshTokenOf } from "../../../cluster/simulate/world/server.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 test("a pair that has replaced the log's is kept although a later attempt has failed", async () => {
   const policy = { type: "grace", windowSeconds: 30, answers: "new" } as const
-  const cluster = await Cluster.loggedIn({ policy, fallback: "eager", real: false })
+  const cluster = await Scenario.loggedIn({ policy, fallback: "eager", real: false })
   const { network, server } = cluster.world
   const ids = cluster.members.map(({ id }) => id)
   network.partition([ids.slice(0, 1), ids.slice(1)])
@@ -33,7 +33,7 @@ test("a pair that has replaced the log's is kept although a later attempt has fa
 
 test("an older response doesn't replace a pair that was carried over a recovery", async () => {
   const policy = { type: "grace", windowSeconds: 30, answers: "new" } as const
-  const cluster = await Cluster.loggedIn({ members: 5, policy, fallback: "eager", real: false })
+  const cluster = await Scenario.loggedIn({ members: 5, policy, fallback: "eager", real: false })
   const { network, server } = cluster.world
   const ids = cluster.members.map(({ id }) => id)
   cluster.demand(1, true)

@@ -2,22 +2,22 @@
 
 import { describe, expect, test } from "vitest"
 
-import { Cluster, type ClusterOptions } from "../../helpers/simulated-cluster.ts"
+import { Scenario, type ScenarioOptions } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 
-async function withoutQuorum(options: ClusterOptions = {}): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn(options)
+async function withoutQuorum(options: ScenarioOptions = {}): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn(options)
   for (const at of [1, 2]) cluster.member(at).crash()
   await cluster.runFor(10_000)
   return cluster
 }
 
 /** Each returns a cluster whose member 0 sends its token only because the user accepts the risk. */
-const SITUATIONS: Readonly<Record<string, () => Promise<Cluster>>> = {
+const SITUATIONS: Readonly<Record<string, () => Promise<Scenario>>> = {
   "without a quorum": withoutQuorum,
   "of a lock in doubt": async () => {
-    const cluster = await Cluster.loggedIn({ members: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1, lastResort: "ask" })
     cluster.world.setRoute({ requestLost: 1 })
     cluster.demand(0, true)
     await cluster.runFor(3 * MINUTE_MS)
@@ -25,7 +25,7 @@ const SITUATIONS: Readonly<Record<string, () => Promise<Cluster>>> = {
     return cluster
   },
   "on a moved disk": async () => {
-    const cluster = await Cluster.loggedIn({ members: 1 })
+    const cluster = await Scenario.loggedIn({ members: 1 })
     cluster.member(0).restore(cluster.member(0).disk.image(), false, true)
     cluster.member(0).start()
     await cluster.runFor(MINUTE_MS)

@@ -4,20 +4,20 @@
 import { describe, expect, test } from "vitest"
 
 import { refreshTokenOf } from "../../../cluster/simulate/world/server.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE_MS = 60_000
 const MULTI_USE = { type: "multi-use" } as const
 
 /** Disconnects member 0 from the other two, which stay connected. */
-function isolate(cluster: Cluster): void {
+function isolate(cluster: Scenario): void {
   const [alone = "", ...others] = cluster.members.map(({ id }) => id)
   cluster.world.network.partition([[alone], others])
 }
 
 /** Makes a cluster in which no other member runs, so there is no quorum anywhere. */
-async function abandoned(options: Parameters<typeof Cluster.loggedIn>[0]): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, ...options })
+async function abandoned(options: Parameters<typeof Scenario.loggedIn>[0]): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ lifetimeSeconds: 120, ...options })
   for (const at of [1, 2]) cluster.member(at).crash()
   return cluster
 }
@@ -58,7 +58,7 @@ describe("a member without a quorum, where a second use can end the login", () =
   })
 
   test("two eager members never both send, however closely one follows the other", async () => {
-    const cluster = await Cluster.loggedIn({ members: 5, fallback: "eager" })
+    const cluster = await Scenario.loggedIn({ members: 5, fallback: "eager" })
     for (const at of [2, 3, 4]) cluster.member(at).crash()
     cluster.world.network.setFaults({ delayMs: [1, 100] })
 
@@ -74,7 +74,7 @@ describe("a member without a quorum, where a second use can end the login", () =
   })
 
   test("a request without the lock is not sent if a new login arrives while it connects", async () => {
-    const cluster = await Cluster.loggedIn({ fallback: "eager", lifetimeSeconds: 120 })
+    const cluster = await Scenario.loggedIn({ fallback: "eager", lifetimeSeconds: 120 })
     isolate(cluster)
     await cluster.login(1)
     cluster.world.setRoute({ connectMs: 9_000 })
@@ -128,7 +128,7 @@ describe("a member without a quorum under multi-use", () => {
   })
 
   test("pairs from without a quorum that do not follow from the log's pair are dropped by every member", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: MULTI_USE })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 120, policy: MULTI_USE })
     isolate(cluster)
     await cluster.expire()
     for (const at of [0, 1]) cluster.demand(at)
@@ -174,7 +174,7 @@ describe("a member without a quorum under multi-use", () => {
 })
 
 test("a member without a quorum takes the newer pair that a peer shows it, and does not refresh", async () => {
-  const cluster = await Cluster.loggedIn({ members: 5, lifetimeSeconds: 120 })
+  const cluster = await Scenario.loggedIn({ members: 5, lifetimeSeconds: 120 })
   const ids = cluster.members.map(({ id }) => id)
   cluster.world.network.partition([ids.slice(0, 1), ids.slice(1)])
   cluster.demand(2, true)
@@ -198,7 +198,7 @@ test.each([
   ["an inline worker with a locked journal", false, { type: "locked" }],
 ] as const)("%s leaves no gap between the pairs in the journal", async (_, isProcess, fault) => {
   const options = { policy: { type: "reject" }, fallback: "eager" } as const
-  const cluster = await Cluster.loggedIn({ ...options, courierSurvives: isProcess })
+  const cluster = await Scenario.loggedIn({ ...options, courierSurvives: isProcess })
   await cluster.runFor(1_000)
   isolate(cluster)
   cluster.member(0).crash()
@@ -223,7 +223,7 @@ test.each([
   ["without the lock", true],
   ["under the lock, just before the crash", false],
 ])("a restarted member at once serves the token that it fetched %s", async (_, isAlone) => {
-  const cluster = await Cluster.loggedIn({ fallback: "eager" })
+  const cluster = await Scenario.loggedIn({ fallback: "eager" })
   await cluster.runFor(1_000)
   if (isAlone) for (const at of [1, 2]) cluster.member(at).crash()
   cluster.demand(0, true)
@@ -243,7 +243,7 @@ test.each([
   ["under the lock", [0, 1]],
 ])("of two pairs from one token, the later one wins if it was fetched %s", async (_, order) => {
   const policy = { type: "grace", windowSeconds: 30, answers: "new" } as const
-  const cluster = await Cluster.loggedIn({ policy, fallback: "eager" })
+  const cluster = await Scenario.loggedIn({ policy, fallback: "eager" })
   const { network, server } = cluster.world
   isolate(cluster)
   for (const at of order) {
@@ -269,7 +269,7 @@ describe("a rejected refresh token", () => {
   const REJECT = { type: "reject" } as const
 
   test("a rejected token ends the login once no member can have used it", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
     cluster.world.server.revoke(1)
 
     cluster.demand(1, true)
@@ -280,7 +280,7 @@ describe("a rejected refresh token", () => {
   })
 
   test("a rejected token does not end the login while a member that may have used it is away; that member is named", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
     cluster.member(2).crash()
     cluster.world.server.revoke(1)
     cluster.demand(1, true)
@@ -297,7 +297,7 @@ describe("a rejected refresh token", () => {
   })
 
   test("a rejected token does not end the login if a returning member has its successor, which all adopt", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 120, policy: REJECT })
     isolate(cluster)
     await cluster.runFor(10_000)
     await cluster.finish(cluster.at(0).takeOver(false))
@@ -315,7 +315,7 @@ describe("a rejected refresh token", () => {
 
 describe("the user's command", () => {
   test("a takeover from a holder in doubt names the holder in its preview", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 1_800 })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 1_800 })
     cluster.world.setRoute({ requestLost: 1 })
     cluster.demand(1, true)
     const isInDoubt = (): boolean => cluster.stages().every((one) => one === "ready in_doubt")
@@ -337,7 +337,7 @@ describe("the user's command", () => {
   // The request was sent at once, and again when its response was lost. No user had allowed the
   // second one.
   test("a takeover allows one request: after a lost response the token is not sent again", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 1_800 })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 1_800 })
     cluster.world.setRoute({ replyLost: 1 })
 
     await cluster.finish(cluster.at(0).takeOver(false))
@@ -363,7 +363,7 @@ describe("the user's command", () => {
   })
 
   test("the holder of an open refresh lock cannot be removed unless the person says that it is gone", async () => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120 })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 120 })
     cluster.demand(1, true)
     await cluster.until("a lock is open", () => cluster.status(0).holder !== null)
     const { holder } = cluster.status(0)
@@ -385,7 +385,7 @@ describe("the user's command", () => {
   })
 
   test("a login on a removed member fails before anything is proposed", async () => {
-    const cluster = await Cluster.loggedIn()
+    const cluster = await Scenario.loggedIn()
     const { id } = cluster.member(2)
     await cluster.finish(cluster.at(0).remove(id, false))
     const isOut = (): boolean =>
@@ -423,7 +423,7 @@ describe("the user's command", () => {
     ["logout", "keeps the login at the server", false],
     ["revoke", "ends the login at the server", true],
   ] as const)("a %s during a refresh stores no new pair, and %s", async (command, _, isRevoked) => {
-    const cluster = await Cluster.loggedIn({ lifetimeSeconds: 120 })
+    const cluster = await Scenario.loggedIn({ lifetimeSeconds: 120 })
     cluster.demand(1, true)
     await cluster.until(
       "the server has answered",

@@ -3,10 +3,10 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 test("after a server kept the refresh token once, the pair with its new token is still found", async () => {
-  const cluster = await Cluster.loggedIn({ policy: { type: "reject" }, lifetimeSeconds: 3_000 })
+  const cluster = await Scenario.loggedIn({ policy: { type: "reject" }, lifetimeSeconds: 3_000 })
   const { network, server } = cluster.world
   const ids = cluster.members.map(({ id }) => id)
   server.setFaults({ keepsToken: true })

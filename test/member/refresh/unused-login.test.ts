@@ -3,12 +3,12 @@
 
 import { expect, test } from "vitest"
 
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const DAY = 86_400_000
 
 test("an unused login is refreshed once per lifetime of its refresh token, and no more after 30 days", async () => {
-  const cluster = await Cluster.loggedIn({ idleLimitMs: 30 * DAY })
+  const cluster = await Scenario.loggedIn()
   const { server } = cluster.world
 
   await cluster.runFor(4 * DAY)
@@ -26,7 +26,7 @@ test("an unused login is refreshed once per lifetime of its refresh token, and n
 })
 
 test("one use of the token causes one refresh, not a refresh per lifetime", async () => {
-  const cluster = await Cluster.loggedIn({ idleLimitMs: 30 * DAY })
+  const cluster = await Scenario.loggedIn()
 
   cluster.at(0).used()
   await cluster.runFor(DAY)
@@ -37,7 +37,7 @@ test("one use of the token causes one refresh, not a refresh per lifetime", asyn
 // Found by counting messages. The member kept searching for a quorum day and night, although no
 // caller needed one.
 test("a member without a quorum seldom retries an unused login, and retries at once for a caller", async () => {
-  const cluster = await Cluster.loggedIn({ idleLimitMs: 30 * DAY })
+  const cluster = await Scenario.loggedIn()
   for (const at of [1, 2]) cluster.member(at).crash()
   await cluster.runFor(6 * DAY)
   const endMs = cluster.nowMs + DAY

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest"
 
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const POLICIES: readonly ReplayPolicy[] = [
   { type: "strict" },
@@ -19,7 +19,7 @@ const POLICIES: readonly ReplayPolicy[] = [
  * The next write of this member's disk is the record of the response. The refresh worker dies right
  * after it.
  */
-async function dieBehindTheRecord(cluster: Cluster, at: number): Promise<void> {
+async function dieBehindTheRecord(cluster: Scenario, at: number): Promise<void> {
   cluster.world.setRoute({ slowMs: 1_000, long: 1 })
   await cluster.until("the server has answered", () => cluster.world.server.counts.refreshes === 1)
   // By then the application has written everything that it still had to write.
@@ -33,7 +33,11 @@ describe("a refresh worker that dies after it has recorded the response", () => 
   test.each(POLICIES)(
     "a refresh worker that dies after recording the response under a refresh lock ($type) costs no second request",
     async (policy) => {
-      const cluster = await Cluster.loggedIn({ policy, lastResort: "resend", lifetimeSeconds: 300 })
+      const cluster = await Scenario.loggedIn({
+        policy,
+        lastResort: "resend",
+        lifetimeSeconds: 300,
+      })
       cluster.demand(0, true)
       await dieBehindTheRecord(cluster, 0)
 
@@ -44,7 +48,7 @@ describe("a refresh worker that dies after it has recorded the response", () => 
   )
 
   test("a refresh worker that dies after recording the response without a quorum costs no second request", async () => {
-    const cluster = await Cluster.loggedIn({ policy: { type: "multi-use" }, lifetimeSeconds: 300 })
+    const cluster = await Scenario.loggedIn({ policy: { type: "multi-use" }, lifetimeSeconds: 300 })
     for (const at of [1, 2]) cluster.member(at).crash()
     await cluster.runFor(10_000)
     cluster.demand(0, true)

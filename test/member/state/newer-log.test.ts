@@ -15,10 +15,10 @@ import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"
 import { pack, unpack } from "../../../src/io/wire/pack.ts"
 import { speakFor, sendAs } from "../../helpers/liar.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 /** Returns an entry that raises the level, signed by this member's newer program. */
-function levelEntry(cluster: Cluster, at: number, level: number, signer = at): Uint8Array {
+function levelEntry(cluster: Scenario, at: number, level: number, signer = at): Uint8Array {
   const { auditLog, level: known } = cluster.state(at)
   const told = {
     by: cluster.member(at).id,
@@ -33,7 +33,7 @@ function levelEntry(cluster: Cluster, at: number, level: number, signer = at): U
 /**
  * Becomes the leader and has the others commit the entry. The member at `at` is gone from then on.
  */
-async function commit(cluster: Cluster, at: number, id: string, data: Uint8Array): Promise<void> {
+async function commit(cluster: Scenario, at: number, id: string, data: Uint8Array): Promise<void> {
   await cluster.runFor(2_000)
   const newer = await speakFor(cluster, at)
   const { persisted } = cluster.member(0).disk.content
@@ -49,7 +49,7 @@ async function commit(cluster: Cluster, at: number, id: string, data: Uint8Array
 }
 
 test("members stop at a log level that they cannot read, say why, and do not start again", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(5_000)
 
@@ -70,7 +70,7 @@ test.each<[string, string, number, number]>([
   ["under a name that hides it", "x", 2, 2],
   ["that another member signed", "level.2.x", 2, 1],
 ])("a log level entry %s is ignored", async (_, id, level, signer) => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
 
   await commit(cluster, 2, id, levelEntry(cluster, 2, level, signer))
   cluster.demand(0, true)
@@ -80,7 +80,7 @@ test.each<[string, string, number, number]>([
 })
 
 test("a member that does not hold the login cannot raise the log level", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const at = await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
 
@@ -97,7 +97,7 @@ test.each<[Capability, string]>([
 ])(
   "after a snapshot with a newer level from a %s member, the others report %s",
   async (capability, stage) => {
-    const cluster = await Cluster.loggedIn({ members: 2 })
+    const cluster = await Scenario.loggedIn({ members: 2 })
     const at = await cluster.admit(0, capability)
     await cluster.runFor(5_000)
     const newer = await speakFor(cluster, at)

@@ -14,17 +14,17 @@ import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/c
 import { refreshTokenOf } from "../../../cluster/simulate/world/server.ts"
 import { memoryStorage } from "../../../cluster/simulate/world/storage.ts"
 import { CLUSTER } from "../../../cluster/simulate/world/world.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const LIAR = 2
 
 /** Member 2 with everything that it knows, but with another program than ours. */
 class Liar {
-  readonly #cluster: Cluster
+  readonly #cluster: Scenario
   readonly #stateMachine: StateMachine
   readonly #identity = identityFrom(createHash("sha512").update(`member ${LIAR}`).digest())
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Scenario) {
     const { id: self } = cluster.member(LIAR)
     cluster.member(LIAR).crash()
     const server = new ServerClock(memberClock(virtualScheduler()), memoryStorage())
@@ -101,8 +101,8 @@ class Liar {
 async function lied(
   policy: ReplayPolicy,
   change: (pair: TokenPair) => TokenPair,
-): Promise<Cluster> {
-  const cluster = await Cluster.loggedIn({ policy })
+): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ policy })
   await cluster.runFor(1_000)
   new Liar(cluster).says(change)
   return cluster
@@ -132,7 +132,7 @@ test.each<[string, (pair: TokenPair) => TokenPair]>([
 )
 
 test("two invalid pairs in a row do not displace the last good pair", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   const liar = new Liar(cluster)
   liar.says((pair) => ({ ...pair, refreshBox: junk }))
@@ -153,7 +153,7 @@ test.each([
   ["a rejection", false],
   ["a takeover that is rejected too", true],
 ])("%s leaves room for the newer pairs of an absent member", async (_, takesOver) => {
-  const cluster = await Cluster.loggedIn({ policy: { type: "idempotent" }, fallback: "eager" })
+  const cluster = await Scenario.loggedIn({ policy: { type: "idempotent" }, fallback: "eager" })
   const [a = "", b = "", absent = ""] = cluster.members.map(({ id }) => id)
   cluster.demand(2, true)
   await cluster.until("the others keep the previous pair", () => cluster.all("1.2"))
@@ -176,7 +176,7 @@ test.each([
 })
 
 test("two false pairs in a row that look like tokens do not displace the last good pair", async () => {
-  const cluster = await Cluster.loggedIn({ policy: { type: "multi-use" } })
+  const cluster = await Scenario.loggedIn({ policy: { type: "multi-use" } })
   await cluster.runFor(1_000)
   const liar = new Liar(cluster)
   liar.says(asIs)
@@ -211,8 +211,9 @@ test("under strict the user decides whether the previous pair is used again, and
 })
 
 /** The server has rejected a forged pair, and members 0 and 1 have the previous one. */
-async function rejectedForgery(): Promise<Cluster> {
+async function rejectedForgery(): Promise<Scenario> {
   const cluster = await lied(STRICT, asIs)
+  cluster.waive(7, "a forged pair has displaced the valid one, and only the user may go back")
   await cluster.until("all have the junk", () => cluster.all("1.2"))
   cluster.demand(0, true)
   await cluster.until("nobody can log in", () =>
@@ -269,10 +270,11 @@ test("if the server keeps the previous token, the new pair has that token", asyn
 })
 
 test("once the previous token was rejected too, the next takeover sends the current one", async () => {
-  const cluster = await Cluster.loggedIn({ fallback: "eager" })
+  const cluster = await Scenario.loggedIn({ fallback: "eager" })
   const { server } = cluster.world
   cluster.demand(2, true)
   await cluster.until("the others keep the previous pair", () => cluster.all("1.2"))
+  cluster.waive(7, "the server rejects a token that it still counts as valid")
   server.setFaults({ isWrong: true })
   cluster.demand(0, true)
   await cluster.until("the server rejects it", () => cluster.status(0).stage === "relogin")
@@ -301,7 +303,7 @@ test.each<[string, boolean, (pair: TokenPair) => TokenPair, string?]>([
   ],
   ["with more than the log has room for", true, asIs, "long".repeat(15_500)],
 ])("a pair from a removed device %s is not accepted", async (_, isHolder, change, accessToken) => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   // No member can refresh for a while. What the member knows about the lineage still counts.
   cluster.world.setRoute({ refused: isHolder ? 0 : 1, requestLost: 1 })
@@ -320,7 +322,7 @@ test.each<[string, boolean, (pair: TokenPair) => TokenPair, string?]>([
 })
 
 test("a member deletes the previous pair a minute after its callers began to use the new one", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.runFor(1_000)
   const boxes = [cluster.state(0).pair?.refreshBox.bytes]
   const isKept = (at: number): readonly boolean[] => {
@@ -361,7 +363,7 @@ test("a member deletes the previous pair a minute after its callers began to use
 })
 
 test("a pair under keys that a removed member knows is encrypted again with the new keys", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const removed = await cluster.admit(0)
   await cluster.until("it has the token", () => cluster.all("1.1"))
   const { id } = cluster.status(removed).members.find(({ self }) => self) ?? { id: "" }

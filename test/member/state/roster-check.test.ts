@@ -8,13 +8,13 @@ import type { ClusterState, MemberInfo } from "../../../src/core/refresh/types.t
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"
 import { speakFor, sendAs } from "../../helpers/liar.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const THEIRS = "b".repeat(43)
 
 /** Makes a cluster of two devices and a witness. */
-async function witnessed(isHardened: boolean): Promise<{ cluster: Cluster; witness: number }> {
-  const cluster = await Cluster.loggedIn({ members: 2 })
+async function witnessed(isHardened: boolean): Promise<{ cluster: Scenario; witness: number }> {
+  const cluster = await Scenario.loggedIn({ members: 2 })
   const witness = await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
   if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
@@ -23,7 +23,7 @@ async function witnessed(isHardened: boolean): Promise<{ cluster: Cluster; witne
 }
 
 /** Returns a message with a state far ahead of the true one. */
-function snapshotOf(cluster: Cluster, at: number, state: ClusterState): WireMessage {
+function snapshotOf(cluster: Scenario, at: number, state: ClusterState): WireMessage {
   const term = cluster.raft(at).term + 1
   const config = { voters: [cluster.member(at).id], learners: [] }
   const snapshot = { index: 1_000, term, config, data: encodeState(state) }
@@ -86,7 +86,7 @@ test.each([
   ["does not believe", true],
   ["believes at first, before the cluster is hardened,", false],
 ])("a new device %s what a witness alone says of the members", async (_, isHardened) => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(2).renounce())
   if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(5_000)
@@ -107,7 +107,7 @@ test.each([
 })
 
 test("a device that was away learns from a lone witness which devices were admitted meanwhile", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(2).renounce())
   await cluster.runFor(5_000)
   await cluster.finish(cluster.at(0).run("harden", { preview: false }))

@@ -10,14 +10,14 @@ import type { Capability, ClusterState, MemberInfo } from "../../../src/core/ref
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
 import { encodeState } from "../../../src/io/wire/entries.ts"
 import { speakFor, sendAs } from "../../helpers/liar.ts"
-import { Cluster } from "../../helpers/simulated-cluster.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const HONEST = "https://as.example"
 const THEIRS = "https://witness.example/token"
 
 type Forge = (state: ClusterState) => ClusterState
 
-function withProvider(settings: Partial<ReturnType<Cluster["settings"]>>): Forge {
+function withProvider(settings: Partial<ReturnType<Scenario["settings"]>>): Forge {
   return (state) => {
     if (state.provider === null) throw new Error("there was no login")
     const { provider } = state
@@ -33,7 +33,11 @@ function withMember(at: number, change: (member: MemberInfo) => MemberInfo): For
 }
 
 /** Returns a message with a state far ahead of the true one, in which `voters` decide. */
-function snapshotOf(cluster: Cluster, state: ClusterState, voters: readonly number[]): WireMessage {
+function snapshotOf(
+  cluster: Scenario,
+  state: ClusterState,
+  voters: readonly number[],
+): WireMessage {
   const term = cluster.raft(0).term + 1
   const config = { voters: voters.map((at) => cluster.member(at).id).toSorted(), learners: [] }
   const snapshot = { index: 1_000, term, config, data: encodeState(state) }
@@ -43,7 +47,7 @@ function snapshotOf(cluster: Cluster, state: ClusterState, voters: readonly numb
 test.each<Capability>(["witness", "owner-only"])(
   "a learner that is %s cannot change the token endpoint of a laptop that reaches no other device",
   async (capability) => {
-    const cluster = await Cluster.loggedIn({ members: 2 })
+    const cluster = await Scenario.loggedIn({ members: 2 })
     const at = await cluster.admit(0, capability)
     await cluster.runFor(5_000)
     cluster.member(1).crash()
@@ -69,7 +73,7 @@ test.each<Capability>(["witness", "owner-only"])(
 )
 
 test("a leading witness cannot change the token endpoint, and the others continue without it", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(2).renounce())
   await cluster.until("all have a pair that it cannot open", () =>
     [0, 1].every((at) => cluster.at(at).token()?.generation === 2),
@@ -88,7 +92,7 @@ test("a leading witness cannot change the token endpoint, and the others continu
 })
 
 test("a device that lost its store keeps its token endpoint although a witness names another one first", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(2).renounce())
   await cluster.runFor(5_000)
   const backup = cluster.member(0).disk.image()
@@ -140,7 +144,7 @@ describe("a member rejects a snapshot in which", () => {
   ]
 
   test.each(lies)("a member rejects a snapshot in which %s", async (_, forge) => {
-    const cluster = await Cluster.loggedIn({ members: 2 })
+    const cluster = await Scenario.loggedIn({ members: 2 })
     const witness = await cluster.admit(0, "witness")
     const gone = await cluster.admit(0)
     await cluster.runFor(5_000)
@@ -160,7 +164,7 @@ describe("a member rejects a snapshot in which", () => {
 })
 
 test("a member accepts a snapshot from a witness that contradicts nothing it knows", async () => {
-  const cluster = await Cluster.loggedIn({ members: 2 })
+  const cluster = await Scenario.loggedIn({ members: 2 })
   const witness = await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
   cluster.member(1).crash()
@@ -175,7 +179,7 @@ test("a member accepts a snapshot from a witness that contradicts nothing it kno
 })
 
 test("a former witness that was admitted again with full rights is believed by a member that was away", async () => {
-  const cluster = await Cluster.loggedIn()
+  const cluster = await Scenario.loggedIn()
   const at = await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
   for (const away of [2, at]) cluster.member(away).crash()

@@ -9,7 +9,8 @@ import {
 } from "../../../src/core/base/random.ts"
 import { loginAnswer, providerSettings } from "../../../cluster/simulate/story/login.ts"
 import { IGNORE_ALL, type SimulatedMember } from "../../../cluster/simulate/world/watch.ts"
-import { simulatedWorld, type World } from "../../../cluster/simulate/world/world.ts"
+import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
+import type { World } from "../../../cluster/simulate/world/world.ts"
 
 /** On a busy machine, simulating three members takes seconds. */
 vi.setConfig({ testTimeout: 60_000 })
@@ -45,13 +46,11 @@ class Account {
 
   constructor(members: number, seed: number) {
     this.random = seededRandom(seed)
-    this.world = simulatedWorld({
+    this.world = new Scenario({
       random: this.random,
-      voters: members,
-      policy: { type: "strict" },
-      lifetimeSeconds: LIFE / 1_000,
-      courierSurvives: true,
+      members,
       lastResort: "ask",
+      lifetimeSeconds: LIFE / 1_000,
       watch: {
         ...IGNORE_ALL,
         judged: () => {
@@ -59,7 +58,7 @@ class Account {
           this.#mintedMs.set(this.world.server.currentOf(1), this.nowMs)
         },
       },
-    })
+    }).world
   }
 
   get nowMs(): number {
