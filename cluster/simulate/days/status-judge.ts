@@ -29,7 +29,8 @@ const UNDER_WAY = /^(token_pending|slow_answer)$/
 const UNFINISHED = /[{}]|\b(undefined|null|NaN)\b| [ ,.]/
 /** The words with which a text advises an action on this device, and the buttons for it. */
 const ADVISED: readonly (readonly [words: RegExp, buttons: RegExp])[] = [
-  [/\blog in( again)?[.,]/i, /login/],
+  // A warning names the login as what the action may cost.
+  [/(?<!and you have to )\blog in( again)?[.,]/i, /login/],
   [/\blog in on this device/i, /standby-login/],
   [/\btake over\b/i, /take-over/],
   [/\binvite it again/i, /join/],
