@@ -105,6 +105,20 @@ describe.each(["committed", "uncommitted"] as const)("a holder whose report is %
     expect(home.world.server.counts.revoked).toBe(0)
   })
 
+  test("can still take over after a restart without a quorum", async () => {
+    const apart = await expired()
+    const { laptop } = apart
+    await failAndCutOff(apart, report)
+    apart.off(laptop)
+    await apart.open(laptop)
+    expect(await apart.getsToken(laptop, 3 * MINUTE_MS)).toBe(false)
+
+    const risk = await apart.run(laptop, "take-over", { preview: false })
+
+    expect(risk).toMatchObject({ type: "risky" })
+    expect(await apart.getsToken(laptop)).toBe(true)
+  })
+
   test("resends within a grace period without a quorum", async () => {
     const apart = await expired({ policy: GRACE })
     const { desk, laptop, storage } = apart
