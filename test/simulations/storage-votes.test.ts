@@ -100,8 +100,8 @@ test("a laptop is replaced while the desk is off, which leads back to three vote
   const apart = await optedIn(2)
   const next = await invite(apart, apart.laptop)
   await apart.run(apart.laptop, "leave", {})
-  expect(await failuresAlone(apart, [next, next, apart.desk])).toEqual([])
-  expect(votes(apart.desk)).toHaveLength(3)
+  expect(await failuresAlone(apart, [next, next, apart.desk, next])).toEqual([])
+  expect(votes(next)).toHaveLength(3)
   expect(decodeEnvelope(apart.storage.object!.bytes)?.version).toBe(1)
   expect(hasConsent(next)).toBe(false)
 })
@@ -124,7 +124,7 @@ test.for([0, 1, 2])(
   },
 )
 
-test("a lone device takes the vote of an absent one, and then removes it", async () => {
+test("a lone device removes an absent one, and then takes its vote", async () => {
   const apart = await optedIn(4)
   const { desk, home, laptop } = apart
   await apart.open(desk)
