@@ -2,13 +2,16 @@
 
 import { expect, test } from "vitest"
 
+import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
+import { beginDay, drawScenario } from "../../cluster/simulate/story/script.ts"
+import { observerWith } from "../../cluster/simulate/story/tally.ts"
 import { providerSettings } from "../../cluster/simulate/story/login.ts"
 import { memberClock } from "../../cluster/simulate/world/clock.ts"
 import type { Outage } from "../../cluster/simulate/world/server.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
+import { seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import { TokenSession } from "../../src/session/tokens/tokens.ts"
-import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const PAGE = { headers: [["content-type", "text/html"]], body: "<html>No</html>" } as const
 const STRICT: ReplayPolicy = { type: "strict" }
@@ -172,3 +175,30 @@ test.for([600, 7 * 86_400])(
     expect(Math.max(...pauses)).toBeCloseTo(3_600, -1)
   },
 )
+
+test.for([
+  ["strict", { revoked: 1, excused: 2 }],
+  ["confirm", { revoked: 0, excused: undefined }],
+] as const)("a %s server processes a request long after its 502", async ([type, expected]) => {
+  const observer = observerWith()
+  const options = {
+    observer,
+    policy: { type },
+    lastResort: "resend",
+    lifetimeSeconds: 3_600,
+  } as const
+  const day = drawScenario(seededRandom(1), options)
+  await beginDay(day, 0)
+  const { members, server } = day.world
+  day.world.setRoute({ lateAfterError: 1 })
+  day.use(members[0]!)
+  await day.runFor(1_000)
+  day.world.setRoute({ lateAfterError: 0 })
+
+  await day.runFor(200_000)
+
+  // The exception covers the resend, and then the revocation.
+  const excused = observer.exceptions["early resend"]
+  expect({ revoked: server.counts.revoked, excused }).toEqual(expected)
+  expect(day.at(members[0]!).status().generation).toBe(2)
+})

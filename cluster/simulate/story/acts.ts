@@ -192,6 +192,7 @@ const SERVER: readonly Act[] = [
       requestLost: some(0.4),
       replyLost: some(0.4),
       late: some(0.4),
+      lateAfterError: luck > 0.75 ? 0.5 : 0,
       long: some(0.4),
     })
   }),

@@ -28,6 +28,7 @@ export class Hearing {
   calls: CallJudge | null = null
   readonly #world: () => World
   readonly #leftAtMs = new Map<Sending, number>()
+  readonly #answered = new Set<Sending>()
   readonly #uses = new Map<Sending, Use>()
   /** The requests whose response the story has destroyed, perhaps before the server made it. */
   readonly #destroyed = new Set<Sending>()
@@ -61,7 +62,7 @@ export class Hearing {
     const { server } = this.#world()
     const { refreshToken } = sending
     const device = nameOf(sending.member)
-    this.report(this.judge.received(device, refreshToken))
+    this.report(this.judge.received(device, refreshToken, this.#answered.has(sending)))
     const isTurnedAway = isKept || BUSY.includes(status) || server.faults.outage !== null
     if (isTurnedAway || server.isCurrent(refreshToken)) return
     const successor = status === 400 ? null : server.currentOf(server.familyOf(refreshToken) ?? 0)
@@ -72,6 +73,7 @@ export class Hearing {
 
   #ended(sending: Sending, end: SendingEnd): void {
     const waitedMs = this.#world().scheduler.nowMs - (this.#leftAtMs.get(sending) ?? Infinity)
+    if (end.type === "answered") this.#answered.add(sending)
     const isStorysFault =
       end.type === "answered"
         ? end.refreshToken !== this.#uses.get(sending)?.successor

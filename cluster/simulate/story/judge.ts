@@ -78,9 +78,14 @@ export class Judge {
       if (grant.loggingIn === device) grant.loggingIn = null
   }
 
-  /** Rule 1. Called for every request, also if the server doesn't process it. */
-  received(device: string, refreshToken: string): string | null {
+  /**
+   * Rule 1. Called for every request, also if the server doesn't process it.
+   *
+   * @param hasFailed true if the device has had an error response, so that its resend may be first.
+   */
+  received(device: string, refreshToken: string, hasFailed = false): string | null {
     const first = this.#uses.find((use) => use.refreshToken === refreshToken && !this.#isLost(use))
+    if (hasFailed && first?.device === device) return null
     return first ? `rule 1: ${device} sends ${refreshToken}, which ${first.device} has used` : null
   }
 

@@ -7,7 +7,7 @@ import { randomBetween, type Random } from "../../../src/core/base/random.ts"
 import { RESPONSE_TIMEOUT_MS } from "../../../src/core/refresh/timings.ts"
 import type { Exchange } from "../../../src/core/oauth/types.ts"
 import type { Scheduler } from "./clock.ts"
-import type { ServerAnswer, SimulatedServer } from "./server.ts"
+import { outageAnswer, type ServerAnswer, type SimulatedServer } from "./server.ts"
 import type { Sending, SendingEnd, SendingWatch, SimulatedMember } from "./watch.ts"
 
 /**
@@ -25,6 +25,8 @@ export interface RouteFaults {
    * waiting.
    */
   readonly late: number
+  /** Requests that a gateway fails at once with a 502, and that then arrive like late ones. */
+  readonly lateAfterError: number
   /** How long the server delays its response, in ms. */
   readonly slowMs: number
   /**
@@ -41,6 +43,7 @@ export const NO_ROUTE_FAULTS: RouteFaults = {
   requestLost: 0,
   replyLost: 0,
   late: 0,
+  lateAfterError: 0,
   slowMs: 0,
   long: 0,
 }
@@ -138,23 +141,28 @@ export class SimulatedRequest<M = SimulatedMember> {
     watch.leaves(this.#worker.sending)
     this.#after([RESPONSE_TIMEOUT_MS, RESPONSE_TIMEOUT_MS], () => this.#fail("response", "TIMEOUT"))
     if (random() < route.requestLost) return
-    const late = random() < route.late
-    this.#inTransit(late ? [1_000, this.#world.lateMs] : [1, 80], () => this.#arrive())
+    const fails = route.lateAfterError > 0 && random() < route.lateAfterError
+    if (fails) this.#respond(outageAnswer({ status: 502 }), null, 0)
+    const late = fails || random() < route.late
+    this.#inTransit(late ? [1_000, this.#world.lateMs] : [1, 80], () => this.#arrive(fails))
   }
 
   /** The server handles the request even if no process waits for the response any more. */
-  #arrive(): void {
+  #arrive(hasFailed: boolean): void {
     const { server, scheduler, coming, watch, random } = this.#world
     const { sending } = this.#worker
     const { api, place, refreshToken } = sending
     const answer = server.post(refreshToken, scheduler.nowMs, api, place)
     watch.judged(sending, answer.status, answer.isKept === true)
-    if (!this.#open || random() < this.#world.route().replyLost) return
+    if (hasFailed || !this.#open || random() < this.#world.route().replyLost) return
     const next = /"refresh_token":"([^"]+)"/.exec(answer.body)?.[1] ?? null
     if (next !== null) coming.add(next)
     this.#coming = next
-    const { slowMs } = this.#world.route()
-    const date = new Date(WORLD_EPOCH_MS + scheduler.nowMs + slowMs).toUTCString()
+    this.#respond(answer, next, this.#world.route().slowMs)
+  }
+
+  #respond(answer: ServerAnswer, next: string | null, slowMs: number): void {
+    const date = new Date(WORLD_EPOCH_MS + this.#world.scheduler.nowMs + slowMs).toUTCString()
     this.#after([slowMs + 1, slowMs + 80], () => this.#hear(answer, next, date))
   }
 
