@@ -66,17 +66,21 @@ class TrialQueue {
     this.#ready = prepared.promise
     return before.then(async () => {
       while (this.#running.size >= TRIALS_AT_ONCE) await Promise.race(this.#running)
-      const trial = new Trial(conditions)
-      const result = trial
-        .prepare()
-        .finally(prepared.resolve)
-        .then(() => trial.measure())
-        .finally(() => trial.close())
+      const result = runTrial(new Trial(conditions), prepared.resolve)
       const ended: Promise<unknown> = Promise.allSettled([result]).then(() =>
         this.#running.delete(ended),
       )
       this.#running.add(ended)
       return result
     })
+  }
+}
+
+async function runTrial(trial: Trial, prepared: () => void): Promise<number | null> {
+  try {
+    await trial.prepare().finally(prepared)
+    return await trial.measure()
+  } finally {
+    await trial.close()
   }
 }
