@@ -49,7 +49,7 @@ const IS_DELAYED: Readonly<Record<keyof WholeSession, boolean>> = {
 
 export class DeferredStart {
   /** What `openSession` would have thrown. Every later call throws it instead. */
-  failure: unknown
+  failure: Error | undefined
   readonly #start: () => Promise<void>
   #running: Promise<void> | null = null
   #isOver = false
@@ -62,7 +62,7 @@ export class DeferredStart {
   pending(): Promise<void> | null {
     if (this.#isOver) return null
     return (this.#running ??= keepAliveDuring(this.#start())
-      .catch((error: unknown) => void (this.failure = error))
+      .catch((error: unknown) => void (this.failure = error as Error))
       .finally(() => (this.#isOver = true)))
   }
 
