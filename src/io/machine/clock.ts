@@ -106,6 +106,7 @@ export const systemClock: Clock = {
       handle = setTimeout(delay > TIMER_MS_MAX ? arm : fire, Math.min(delay, TIMER_MS_MAX)).unref()
     }
     arm()
-    return () => clearTimeout(handle)
+    // Node keeps the list of an unreferenced timer until its deadline, and wakes up for it.
+    return () => clearTimeout(handle.ref())
   },
 }

@@ -1,6 +1,6 @@
 import os, { uptime } from "node:os"
 
-import { expect, test } from "vitest"
+import { expect, test, vi } from "vitest"
 import { readBootId, refinedUptime, systemClock } from "../../../src/io/machine/clock.ts"
 import { pretend } from "../../helpers/portable.ts"
 import { replaceIn } from "./imitated.ts"
@@ -137,4 +137,23 @@ test("without the uptime, macOS uses the fine clock, which counts from the boot"
   pass(2_000)
 
   expect(uptimeMs()).toBeCloseTo(at.fine, 6)
+})
+
+test("a cancelled timer leaves nothing on the heap", () => {
+  const delayMs = 987_654_321
+  // Node links a timer to the list of all timers with the same delay.
+  const listOf = (timer: object): unknown => Reflect.get(timer, "_idlePrev")
+  const first = setTimeout(() => {}, delayMs)
+  const list = listOf(first)
+  const now = vi.spyOn(performance, "now").mockReturnValue(0)
+  const cancel = systemClock.timer(delayMs, () => {})
+  now.mockRestore()
+  clearTimeout(first)
+
+  cancel()
+
+  const second = setTimeout(() => {}, delayMs)
+  const isKept = listOf(second) === list
+  clearTimeout(second)
+  expect(isKept).toBe(false)
 })
