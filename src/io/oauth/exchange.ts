@@ -157,7 +157,9 @@ class Attempt {
   #send(target: Target): void {
     const { headers, body } = this.#request
     const bytes = Buffer.from(body, "utf8")
-    const outgoing = this.#http.request({
+    // VS Code replaces `http.request` with a function that adds its own agent. That would ignore
+    // this socket, and send the token over a new connection without TLS.
+    const outgoing = new this.#http.ClientRequest({
       // Don't add `agent: false`: with `createConnection` it would open another connection.
       createConnection: () => this.#socket as Socket,
       method: "POST",
