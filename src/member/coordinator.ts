@@ -11,6 +11,8 @@ import type { Member } from "./member.ts"
 import { TakeOverCommand } from "./login/take-over.ts"
 import { PEERS_MS } from "./raft/views.ts"
 import type { MemberOptions, StorageWitnessLink } from "./types.ts"
+import { withDeviceNames } from "./log.ts"
+import type { MemberInfo } from "../core/refresh/types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */
 const KICK_MS = 1_000
@@ -42,7 +44,10 @@ export interface ClusterCoordinatorOptions extends MemberOptions, CommandHooks {
 
 /** @throws QuorateError kind `store` when the store cannot be read, or was never bootstrapped. */
 export function clusterCoordinator(options: ClusterCoordinatorOptions): MemberCoordinator {
-  const member = assembleMember(options)
+  let members = (): readonly MemberInfo[] => []
+  const log = options.log ? withDeviceNames(options.log, () => members()) : null
+  const member = assembleMember({ ...options, log })
+  members = () => member.replicatedLog.parts.stateMachine.state.members
   const { storageWitness } = options
   storageWitness?.attach(member)
   const { context, membership, networkStart, replicatedLog } = member

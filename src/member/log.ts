@@ -9,14 +9,35 @@ import type { Config, RaftEvent } from "../core/raft/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
 import type { PlannerEffect, PlannerInput } from "../core/refresh/planner/types.ts"
 import { releasedTypeName } from "../core/refresh/state/audit-log.ts"
-import type { ApplyResult, ClockReadings, LogEntry, MemberId } from "../core/refresh/types.ts"
-import { type Log, type LogFields, shortId } from "../core/ports/log.ts"
+import type {
+  ApplyResult,
+  ClockReadings,
+  LogEntry,
+  MemberId,
+  MemberInfo,
+  PeerMessage,
+} from "../core/refresh/types.ts"
+import { type Log, type LogEvent, type LogFields, shortId } from "../core/ports/log.ts"
 import { isBarrier } from "../core/refresh/barrier.ts"
 
 /** The event for a request that the planner has decided on. */
 export const SEND_LOG_EVENT = "sending the refresh request"
 
 type MaybeLog = Log | null | undefined
+
+/** Returns the same log, with the name of the device that each line is about. */
+export function withDeviceNames({ debug, info }: Log, members: () => readonly MemberInfo[]): Log {
+  const named =
+    (write: LogEvent): LogEvent =>
+    (event, fields = {}) => {
+      const about =
+        fields["member"] ?? fields["peer"] ?? fields["to"] ?? fields["holder"] ?? fields["by"]
+      if (typeof about !== "string") return write(event, fields)
+      const found = members().find(({ id }) => `${shortId(id)}.`.startsWith(`${about}.`))
+      write(event, { ...fields, device: found?.name })
+    }
+  return { info: named(info), debug: debug && named(debug) }
+}
 
 export function logRaft(log: MaybeLog, events: readonly RaftEvent[]): void {
   if (!log) return
@@ -151,6 +172,14 @@ export function logPlannerInput(log: MaybeLog, input: PlannerInput): void {
   }
 }
 
+const MESSAGE_EVENTS: Readonly<Record<PeerMessage["type"], string>> = {
+  demand: "asking a device to refresh",
+  offer: "offering the refresh lock",
+  newest: "announcing the newest generation",
+  ask: "asking a device for newer tokens",
+  show: "passing on newer tokens",
+}
+
 /** Logs what the planner has decided to do. */
 export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
   if (!log?.debug) return
@@ -189,7 +218,7 @@ export function logPlannerEffect(log: MaybeLog, effect: PlannerEffect): void {
       return log.debug("looking up the outcome of a request", { turn: lock.number, cause })
     }
     case "send":
-      return log.debug(`tells ${effect.message.type}`, { to: shortId(effect.to) })
+      return log.debug(MESSAGE_EVENTS[effect.message.type], { to: shortId(effect.to) })
   }
 }
 

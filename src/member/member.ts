@@ -131,6 +131,7 @@ export class Member {
     const { login, membership } = this
     const { peers } = this.replicatedLog.parts
     return transport.start({
+      log,
       resends: context.refreshPolicy.lastResort === "resend",
       message: (from, message) => {
         if (!membership.isRemoved) this.#receive(() => receiver.message(from, message))

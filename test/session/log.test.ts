@@ -32,14 +32,14 @@ test(
     const provider = { issuer: as.issuer, clientId, clientSecret: clientSecret ?? "" }
     const [host, ipcClient, other] = [new Lines(), new Lines(), new Lines()]
     const profile = directory()
-    const session = await open({ profile, provider, log: host.log })
+    const session = await open({ profile, provider, name: "desk", log: host.log })
     const minted = await as.mint({ clientId })
     await session.login(readTokens({ ...minted }).tokens, Date.now())
     const second = await open({ profile, log: ipcClient.log })
     const tokens = [minted.access_token, await forced(second)]
     const { code, ticket } = await session.invite({ code: true })
     const joined = directory()
-    const { id } = await joinCluster({ profile: joined, ticket, key: "file" })
+    const { id } = await joinCluster({ profile: joined, ticket, key: "file", name: "laptop" })
     const third = await open({ profile: joined, log: other.log })
     await expect.poll(() => third.status().generation).toBe(2)
     await as.setOffline(true)
@@ -57,11 +57,13 @@ test(
     expect(host.events).toEqual(
       expect.arrayContaining([
         "became the primary process",
-        expect.stringMatching(/^leader: member=z6Mk\w{8}\.1 term=1$/),
+        expect.stringMatching(/^leader: member=z6Mk\w{8}\.1 term=1 device=desk$/),
         expect.stringMatching(/^log entry login: epoch=1 generation=1 by=z6Mk/),
-        expect.stringMatching(/^log entry turn: holder=z6Mk\w{8}\.1 epoch=1 generation=1$/),
+        expect.stringMatching(
+          /^log entry turn: holder=z6Mk\w{8}\.1 epoch=1 generation=1 device=desk$/,
+        ),
         expect.stringMatching(/^refresh granted: epoch=1 generation=1 ms=\d+ waitedMs=\d+$/),
-        expect.stringMatching(/^device connected: member=z6Mk/),
+        expect.stringMatching(/^device connected: member=z6Mk\S+ device=laptop$/),
         expect.stringMatching(/^refresh unspent: cause=ECONNREFUSED epoch=1 generation=2 /),
         expect.stringMatching(/^backing off before the next attempt: ms=\d+$/),
         expect.stringMatching(/^log entry remove: member=z6Mk/),
@@ -92,5 +94,25 @@ test(
     // later and the cluster's keys are known only to the members, so the test cannot search for
     // them.
     expect(log.match(/[\w-]{25,}/g)).toBeNull()
+  },
+)
+
+test(
+  "the log names the device, the address and the cause of a failed dial",
+  { tags: "long" },
+  async () => {
+    const { clientId, issuer } = await server()
+    const lines = new Lines()
+    const provider = { issuer, clientId }
+    const session = await open({ profile: directory(), provider, log: lines.log })
+    const [profile, { ticket }] = [directory(), await session.invite()]
+    await joinCluster({ profile, ticket, key: "file", name: "laptop" })
+    const laptop = await open({ profile })
+    await expect.poll(() => lines.events).toContainEqual(expect.stringMatching(/^device connected/))
+
+    await laptop.close()
+
+    const failed = /^dial failed: peer=\w+ address=\/ip\S+ error=ECONNREFUSED ms=\d+ device=laptop$/
+    await expect.poll(() => lines.events).toContainEqual(expect.stringMatching(failed))
   },
 )

@@ -18,8 +18,8 @@ export type WriteLog = (line: string, level: LogLevel) => void
 
 /**
  * Ids, numbers, codes and times. Never a token, key, ticket or other secret, and no text that a
- * server, a peer or a user has written. An error is logged by its code, and a QuorateError also by
- * its message.
+ * server, a peer or a user has written, except a device's name and address. An error is logged by
+ * its code, and a QuorateError or a StorageError also by its message.
  */
 export type LogFields = Readonly<Record<string, unknown>>
 
@@ -28,6 +28,11 @@ export type LogEvent = (event: string, fields?: LogFields) => void
 export interface Log {
   readonly info: LogEvent
   readonly debug?: LogEvent | undefined
+}
+
+/** Returns a handler for the error of work whose result no caller waits for. */
+export function logFailure(log: Log | null | undefined, event: string): (error: unknown) => void {
+  return (error) => log?.debug?.(event, { error })
 }
 
 /**

@@ -27,6 +27,7 @@ import { homeDirectory } from "./home.ts"
 import { assertPrivateDirectory } from "./profile.ts"
 import { isInside } from "./shared-folder.ts"
 import { runTool } from "./system-tool.ts"
+import { tryOrLog } from "./log.ts"
 
 /** A longer file can't be a list of addresses. */
 const BYTES_MAX = 4_096
@@ -90,7 +91,7 @@ export function rendezvous(directory: string = runtimeDirectory()): Rendezvous {
   // All errors are ignored, because members also find each other in other ways.
   return {
     write: (name, text, isDurable = false) =>
-      tryOrNull(() => {
+      tryOrLog("cannot write a note outside the profile", () => {
         mkdirSync(directory, { recursive: true, mode: 0o700 })
         const file = openSync(at(name), constants.O_WRONLY | constants.O_CREAT, 0o600)
         try {

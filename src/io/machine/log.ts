@@ -40,6 +40,24 @@ export function openLog(write: WriteLog | undefined): Log | null {
   }
 }
 
+/**
+ * Logs an error that no caller gets, in code that belongs to no session. Only QUORATE_LOG shows
+ * these lines.
+ */
+export function logDiscarded(event: string, error: unknown): void {
+  openLog(undefined)?.debug?.(event, { error })
+}
+
+/** Like `tryOrNull`, for work that isn't expected to fail. See {@link logDiscarded}. */
+export function tryOrLog<T>(event: string, work: () => T): T | null {
+  try {
+    return work()
+  } catch (error) {
+    logDiscarded(event, error)
+    return null
+  }
+}
+
 /** The same log, with these fields at the beginning of each line. */
 export function withFields({ debug, info }: Log, always: LogFields): Log {
   const at =
@@ -100,6 +118,8 @@ function valueText(value: unknown): string {
 function errorText(error: Error): string {
   if (isQuorateError(error)) return `${error.code}: ${error.message}`
   if (error instanceof InvariantError) return `${error.name}: ${error.message}`
+  if (error.name === "StorageError" && "problem" in error) return error.message
+  if ("syscall" in error) return `${String(error.syscall)} ${errorCodeOrNull(error)}`
   const place = /^[ \t]+at .*$/m.exec(error.stack ?? "")?.[0].trim()
   return [error.name, errorCodeOrNull(error), place].filter(Boolean).join(" ")
 }

@@ -8,6 +8,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { tryOrNull } from "../../core/base/errors.ts"
+import { tryOrLog } from "./log.ts"
 
 export const TICKETS_FOLDER = "tickets"
 
@@ -29,7 +30,7 @@ export function noteOpenTicket(profile: string, expiresAtMs: number): () => void
   // A process that was killed has left its notes behind.
   for (const name of namesIn(folder)) if (openTicketNamed(name) === null) remove(name)
   const own = `${Math.round(expiresAtMs)}-${process.pid}-${randomBytes(4).toString("hex")}`
-  tryOrNull(() => {
+  tryOrLog("cannot record an open invitation", () => {
     mkdirSync(folder, { recursive: true, mode: 0o700 })
     writeFileSync(join(folder, own), "", { mode: 0o600 })
   })

@@ -7,6 +7,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 
 import { tryOrNull } from "../../core/base/errors.ts"
+import { tryOrLog } from "./log.ts"
 
 const GUESSES_MAX = 3
 const LOCK_MS = 600_000
@@ -41,7 +42,9 @@ export function createPairingGuessLimiter(path: string, wallMs: () => number): P
       const failures = [...recent(), wallMs()].slice(-GUESSES_MAX)
       // If the disk is full, the guess isn't counted. An attacker gains little: each code is
       // invalid after one guess, and the user has to make the next code.
-      tryOrNull(() => writeFileSync(path, JSON.stringify(failures), { mode: 0o600 }))
+      tryOrLog("cannot record a wrong pairing code", () =>
+        writeFileSync(path, JSON.stringify(failures), { mode: 0o600 }),
+      )
     },
   }
 }

@@ -6,7 +6,7 @@
 import { execFileSync, spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
-import { tryOrNull } from "../../core/base/errors.ts"
+import { logDiscarded, tryOrLog } from "./log.ts"
 
 const TOOL_MS = 5_000
 
@@ -59,7 +59,7 @@ export function spawnLineListener(
 ): Listener {
   const PATH = `${process.env["PATH"] ?? ""}:${SYSTEM_PATH}`
   // `spawn` throws if a sandbox forbids it, or if memory is short. Callers run in timers.
-  const child = tryOrNull(() =>
+  const child = tryOrLog("cannot start a system tool", () =>
     spawn(program, args, { cwd: "/", env: { PATH, ...env }, stdio: ["pipe", "pipe", "ignore"] }),
   )
   if (child === null) {
@@ -67,7 +67,7 @@ export function spawnLineListener(
     return { end: () => {} }
   }
   // The event is "error" if the program cannot be started, and "close" otherwise.
-  child.on("error", ended)
+  child.on("error", ended).on("error", (error) => logDiscarded("cannot start a system tool", error))
   child.unref()
   const listener = { end: () => void child.stdin?.end() }
   // If this process has run out of file descriptors, the streams are missing, although the types

@@ -10,6 +10,7 @@ import { errorCauseChain, errorCodeOrNull } from "../../core/base/errors.ts"
 import type { TcpService } from "./tcp-service.ts"
 import { CONNECT_MS, HANDSHAKE_MS } from "./timeouts.ts"
 import { after, orNullAfter } from "./timer.ts"
+import type { LogEvent } from "../../core/ports/log.ts"
 
 /** The head start of each address over the next one, in ms. */
 const STAGGER_MS = 100
@@ -33,12 +34,14 @@ export interface DialResult {
 export class Dialer {
   readonly #tcp: TcpService
   readonly #suffix: string
+  readonly #debug: LogEvent | undefined
   readonly #pending = new Set<AbortController>()
   /** Counts the cancellations, so that a dial can tell whether it is still wanted. */
   #round = 0
 
   /** @param peerId the peer that must answer. Null accepts any peer. */
-  constructor(tcp: TcpService, peerId: string | null) {
+  constructor(tcp: TcpService, peerId: string | null, debug?: LogEvent) {
+    this.#debug = debug
     this.#tcp = tcp
     this.#suffix = peerId === null ? "" : `/p2p/${peerId}`
   }
@@ -56,6 +59,7 @@ export class Dialer {
     for (const address of addresses) {
       if (this.#round !== round) break
       let hasAnswered = false
+      const startedAtMs = performance.now()
       const dial = this.#dialOne(address, () => (hasAnswered = true)).then(
         (connection) => {
           if (this.#round !== round) return connection.abort(new Error("another dial has won"))
@@ -64,7 +68,14 @@ export class Dialer {
         },
         (error: unknown) => {
           const code = errorCauseChain(error).map(errorCodeOrNull).find(isSystemCode) ?? null
-          if (this.#round === round) failures.push({ address, hasAnswered, code })
+          const ms = Math.round(performance.now() - startedAtMs)
+          if (this.#round !== round) return this.#debug?.("dial cancelled", { address, ms })
+          failures.push({ address, hasAnswered, code })
+          this.#debug?.(hasAnswered ? "handshake failed" : "dial failed", {
+            address,
+            error: code ?? error,
+            ms,
+          })
         },
       )
       dials.push(dial)

@@ -21,6 +21,7 @@ import { type InboundLimits, peerIdText, startNode, stopNode } from "./node.ts"
 import { parseTcpHostAndPort } from "./tcp-address.ts"
 import { stepSignal } from "./timeouts.ts"
 import { orNullAfter } from "./timer.ts"
+import { logDiscarded, openLog } from "../machine/log.ts"
 
 /**
  * These limits are low, because a new device makes only a few attempts, and no other program has a
@@ -62,7 +63,8 @@ export type InviterCallResult =
   | { readonly type: "closed" }
   /** A program answered, but it rejected this caller or has another key than expected. */
   | { readonly type: "turned-away" }
-  | { readonly type: "unreachable" }
+  /** `codes` are the system's error codes, each once. */
+  | { readonly type: "unreachable"; readonly codes: readonly string[] }
 
 /** @throws QuorateError `INVALID_OPTIONS` if it can't listen on any of the addresses. */
 export async function startInvitationNode(options: InvitationNodeOptions): Promise<InvitationNode> {
@@ -83,13 +85,14 @@ export async function startInvitationNode(options: InvitationNodeOptions): Promi
   const conversationOn = (stream: Stream, connection: Connection): Conversation =>
     new Conversation({ self: node.peerId, stream, connection, frameBytesMax })
   const answer = (stream: Stream, connection: Connection): void => {
-    visit(conversationOn(stream, connection)).catch(() =>
-      connection.abort(new Error("the conversation failed")),
-    )
+    visit(conversationOn(stream, connection)).catch((error: unknown) => {
+      logDiscarded("pairing failed", error)
+      connection.abort(new Error("the conversation failed"))
+    })
   }
   await node.handle([...JOIN_PROTOCOLS], answer, { maxInboundStreams: 1 })
   const shared = expected === null ? null : await options.memberPort?.share(expected, answer)
-  const dialer = new Dialer(node.services.tcp, expected)
+  const dialer = new Dialer(node.services.tcp, expected, openLog(undefined)?.debug)
   return {
     addresses: atMemberPort(node.services.tcp.addresses(), shared?.addresses ?? []),
     async call(addresses) {
@@ -98,14 +101,17 @@ export async function startInvitationNode(options: InvitationNodeOptions): Promi
       // link can exceed. The late reply still fills the cache, so a second attempt succeeds.
       if (connection === null && failures.some(({ code }) => code === "EHOSTUNREACH"))
         ({ connection, failures } = await dialer.dial(addresses))
-      if (connection === null) return { type: whyUnreachable(failures) }
+      if (connection === null) return whyUnreachable(failures)
+      const signal = stepSignal(connection)
       try {
-        const signal = stepSignal(connection)
         const stream = await connection.newStream([...JOIN_PROTOCOLS], { signal })
         return { type: "open", conversation: conversationOn(stream, connection) }
-      } catch {
+      } catch (error) {
+        logDiscarded("connected, but could not open a stream", error)
         connection.abort(new Error("no stream"))
-        return { type: "turned-away" }
+        return signal.aborted
+          ? { type: "unreachable", codes: ["ETIMEDOUT"] }
+          : { type: "turned-away" }
       }
     },
     async close() {
@@ -152,7 +158,7 @@ export async function callInviter(options: InviterCallOptions): Promise<InviterC
     frameBytesMax,
     visit: async (conversation) => settle({ type: "open", conversation }),
   })
-  const giveUp = (): void => settle({ type: "unreachable" })
+  const giveUp = (): void => settle({ type: "unreachable", codes: [] })
   if (signal?.aborted === true) giveUp()
   signal?.addEventListener("abort", giveUp, { once: true })
   void node.call(addresses).then(async (called) => {
@@ -171,12 +177,13 @@ export async function callInviter(options: InviterCallOptions): Promise<InviterC
   return result
 }
 
-function whyUnreachable(all: readonly DialFailure[]): "closed" | "turned-away" | "unreachable" {
+function whyUnreachable(all: readonly DialFailure[]): InviterCallResult {
   // Loopback and container bridges have the same addresses on every machine. What happens there
   // says nothing about a device elsewhere.
   const remote = all.filter(({ address }) => !isOwnAddress(address))
   const failures = remote.length > 0 ? remote : all
   if (failures.some(({ code, hasAnswered }) => hasAnswered && code !== "ETIMEDOUT"))
-    return "turned-away"
-  return failures.some(({ code }) => code === "ECONNREFUSED") ? "closed" : "unreachable"
+    return { type: "turned-away" }
+  const codes = [...new Set(failures.flatMap(({ code }) => code ?? []))]
+  return codes.includes("ECONNREFUSED") ? { type: "closed" } : { type: "unreachable", codes }
 }

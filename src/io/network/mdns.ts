@@ -13,6 +13,7 @@ import { once } from "node:events"
 import { tryOrNull } from "../../core/base/errors.ts"
 import { externalAddresses } from "../machine/interfaces.ts"
 import { after } from "./timer.ts"
+import { logDiscarded } from "../machine/log.ts"
 
 export interface MdnsOptions {
   /** @defaultValue 5353 */
@@ -58,7 +59,7 @@ export async function queryMdns(
 ): Promise<readonly Uint8Array[]> {
   const texts: Uint8Array[] = []
   const socket = createSocket("udp4").unref()
-  socket.on("error", () => undefined)
+  socket.on("error", (error) => logDiscarded("cannot use mDNS", error))
   socket.on("message", (packet) => {
     const text = answerText(packet)
     if (text !== null && texts.length < names.length * 8) texts.push(text)
@@ -81,7 +82,12 @@ export async function queryMdns(
 }
 
 function sendQuestion(socket: Socket, name: string, port: number): Promise<void> {
-  return new Promise((resolve) => socket.send(packetAsking(name), port, GROUP, () => resolve()))
+  return new Promise((resolve) =>
+    socket.send(packetAsking(name), port, GROUP, (error) => {
+      if (error) logDiscarded("cannot send an mDNS query", error)
+      resolve()
+    }),
+  )
 }
 
 /** Answers questions for a name if `textFor` returns a text for it. */
@@ -98,7 +104,7 @@ export function createMdnsResponder(
     for (const own of local.interfaces ?? localNetworkAddresses())
       tryOrNull(() => socket.addMembership(GROUP, own))
   }
-  socket.on("error", () => undefined)
+  socket.on("error", (error) => logDiscarded("cannot use mDNS", error))
   socket.on("listening", () => {
     isBound = true
     listen()

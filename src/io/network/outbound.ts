@@ -15,6 +15,7 @@ import type { Relays } from "./relay.ts"
 import type { TcpService } from "./tcp-service.ts"
 import { stepSignal } from "./timeouts.ts"
 import { orNullAfter } from "./timer.ts"
+import type { LogEvent } from "../../core/ports/log.ts"
 
 /** The head start of each way to reach a member over the next one, in ms. */
 const NEXT_WAY_MS = 2_000
@@ -26,6 +27,8 @@ export interface OutboundOptions extends Pick<P2pOptions, "publicKeyOf" | "rando
   readonly startLink: (stream: Stream, connection: Connection) => Link | null
   /** Called with the system's error codes if a member answered at none of its addresses. */
   readonly unreachable: (key: string, codes: readonly string[]) => void
+  /** Returns the debug log for lines about this member. */
+  readonly debugFor: (peer: Peer) => LogEvent | undefined
 }
 
 export class Outbound {
@@ -39,7 +42,7 @@ export class Outbound {
   keepConnected(peer: Peer, tcp: TcpService | undefined): void {
     this.stop(peer)
     if (peer.listed === null || tcp === undefined) return
-    peer.dialer = new Dialer(tcp, peer.peerId)
+    peer.dialer = new Dialer(tcp, peer.peerId, this.#options.debugFor(peer))
     peer.redial = startReconnectLoop({
       attempt: async (failures) => this.dial(peer, failures),
       random: this.#options.random,
@@ -51,9 +54,11 @@ export class Outbound {
    * network nor uses a relay.
    */
   callRemoved(peer: Peer, listed: readonly string[], tcp: TcpService): void {
-    peer.dialer ??= new Dialer(tcp, peer.peerId)
+    peer.dialer ??= new Dialer(tcp, peer.peerId, this.#options.debugFor(peer))
     const addresses = this.#options.peerAddresses.find(peer.key, listed)
-    this.#call(peer, addresses, () => peer.dialer !== null && !peer.isGreeting).catch(() => {})
+    this.#call(peer, addresses, () => peer.dialer !== null && !peer.isGreeting).catch(
+      (error: unknown) => this.#failed(peer, "dial failed", error),
+    )
   }
 
   stop(peer: Peer): void {
@@ -85,9 +90,14 @@ export class Outbound {
       if (!isNeeded()) return
       const called = way()
         .then(async (addresses) => this.#call(peer, addresses, isNeeded))
-        .catch(() => false)
+        .catch((error: unknown) => this.#failed(peer, "dial failed", error))
       if ((await orNullAfter(NEXT_WAY_MS, called)) === true) return
     }
+  }
+
+  #failed(peer: Peer, event: string, error: unknown): false {
+    this.#options.debugFor(peer)?.(event, { error })
+    return false
   }
 
   /** Returns true if the member has answered, even if it then rejected the hello. */
@@ -108,9 +118,9 @@ export class Outbound {
       const stream = await connection.newStream([...PROTOCOLS], { signal: stepSignal(connection) })
       await this.#options.startLink(stream, connection)?.settled
       return true
-    } catch {
+    } catch (error) {
       connection.abort(new Error("no stream"))
-      return false
+      return this.#failed(peer, "connected, but could not open a stream", error)
     } finally {
       peer.isGreeting = false
     }

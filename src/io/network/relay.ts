@@ -17,6 +17,7 @@ import { HandshakeLimits, type ReceiveLimit } from "./gater.ts"
 import { after } from "./timer.ts"
 import type { Link } from "./link.ts"
 import { peerIdText } from "./node.ts"
+import { logDiscarded } from "../machine/log.ts"
 
 /**
  * The protocol from a caller to the relay. The caller sends a raw Ed25519 key, and then the bytes
@@ -181,10 +182,12 @@ export class Relays {
     const relays = [...this.#neighbours.values()].flatMap(({ link }) =>
       link?.relays ? [link] : [],
     )
-    const ways = relays.map(async ({ connection }) => openRelayedConnection(connection, key))
-    return (await Promise.allSettled(ways)).flatMap((way) =>
-      way.status === "fulfilled" ? [way.value] : [],
+    const ways = relays.map(async ({ connection }) =>
+      openRelayedConnection(connection, key).catch((error: unknown) =>
+        logDiscarded("cannot dial through a relay", error),
+      ),
     )
+    return (await Promise.all(ways)).filter((address) => typeof address === "string")
   }
 
   /**
@@ -204,7 +207,8 @@ export class Relays {
       const onward = wanted.link.connection
       const far = await onward.newStream(RELAYED_PROTOCOL, { signal: stepSignal(onward) })
       connectStreams(near, duplexOf(far, pace))
-    } catch {
+    } catch (error) {
+      logDiscarded("cannot relay a connection", error)
       near.destroy()
     }
   }

@@ -12,7 +12,7 @@ import type { AddressInfo, Server, Socket } from "node:net"
 import type { Connection, Listener, Transport, Upgrader } from "@libp2p/interface"
 import { multiaddr } from "@multiformats/multiaddr"
 
-import { QuorateError } from "../../core/base/errors.ts"
+import { errorCodeOrNull, QuorateError } from "../../core/base/errors.ts"
 import { dialableAddresses } from "../machine/interfaces.ts"
 import { ADDRESSES_MAX } from "../wire/schemas.ts"
 import { isPlainTcpAddress, withPort } from "./tcp-address.ts"
@@ -115,7 +115,11 @@ export class TcpService {
 }
 
 export function cannotListen(addresses: readonly string[], cause: unknown): QuorateError {
-  const hint = "Check that the port is free and that the address belongs to this machine."
-  const message = `cannot listen on ${addresses.join(", ")}`
+  const code = errorCodeOrNull(cause) ?? "unknown"
+  const hint =
+    code === "EPERM" || code === "EACCES"
+      ? "This program isn't permitted to listen there. Check its sandbox, or choose another port."
+      : "Check that the port is free and that the address belongs to this machine."
+  const message = `cannot listen on ${addresses.join(", ")} (${code})`
   return new QuorateError("INVALID_OPTIONS", "usage", message, { cause, hint })
 }

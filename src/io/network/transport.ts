@@ -34,6 +34,8 @@ import { Outbound } from "./outbound.ts"
 import { newPeer, type Peer } from "./peer.ts"
 import { Relays } from "./relay.ts"
 import { PeerAddresses } from "./peer-addresses.ts"
+import { type LogEvent, shortId } from "../../core/ports/log.ts"
+import { withFields } from "../machine/log.ts"
 
 /**
  * While messages are sent, look for new addresses this often (ms). Windows and many containers
@@ -103,6 +105,7 @@ class P2pTransport implements Transport {
       relays: this.#relays,
       startLink: (stream, connection) => this.#startLink(stream, connection),
       unreachable: (key, codes) => this.#handlers?.unreachable?.(key, codes),
+      debugFor: (peer) => this.#debugFor(peer),
     })
     this.approve(options.peers)
   }
@@ -250,6 +253,11 @@ class P2pTransport implements Transport {
     return peer
   }
 
+  #debugFor({ key }: Peer): LogEvent | undefined {
+    const log = this.#handlers?.log
+    return log ? withFields(log, { peer: shortId(key) }).debug : undefined
+  }
+
   #forget(peer: Peer): void {
     this.#outbound.stop(peer)
     this.#peerAddresses.forget(peer.key)
@@ -307,6 +315,7 @@ class P2pTransport implements Transport {
         dismissed: () => void this.#sendFinalResults(link),
         finalResult: (result) => this.#handlers?.surrendered?.(link.member, result),
         ended: (endedLink, reason) => {
+          this.#debugFor(peer)?.("connection ended", { reason })
           if (endedLink.isDismissed && reason === "closed")
             this.#handlers?.removalDelivered?.(endedLink.member)
           this.#links.ended(peer, endedLink, reason)

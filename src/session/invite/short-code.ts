@@ -141,7 +141,7 @@ export async function fetchTicketForCode(text: string, signal?: AbortSignal): Pr
   if (knocked.type === "unreachable") {
     throw retryableError(
       "TIMEOUT",
-      `no device responds at ${address}`,
+      `no device responds at ${address} (${knocked.codes.join(", ") || "unknown"})`,
       `${INVITER_UNREACHABLE_HINT} The code can still be used`,
     )
   }

@@ -8,7 +8,7 @@ import { QuorateError, retryableError, refusedError, storeError } from "../../co
 import { fingerprint, publicKeyOf } from "../../io/crypto/member-key.ts"
 import { badTicket, isLoopbackAddress, type Ticket, ticketKey } from "../../io/crypto/ticket.ts"
 import type { Conversation } from "../../io/network/take-turns.ts"
-import { callInviter } from "../../io/network/invitation-node.ts"
+import { callInviter, type InviterCallResult } from "../../io/network/invitation-node.ts"
 import { JOIN_PROTOCOLS } from "../../io/network/member-port.ts"
 import type { Identity } from "../../core/ports/crypto.ts"
 import { FRAME_BYTES_MAX } from "../../io/wire/frame.ts"
@@ -73,7 +73,7 @@ export async function joinWithTicket(
     signal,
   })
   if (knocked.type !== "open") {
-    throw ticket.listen === undefined ? notOpen(knocked.type, ticket) : notDialled(ticket.listen)
+    throw ticket.listen === undefined ? notOpen(knocked, ticket) : notDialled(ticket.listen)
   }
   const { conversation } = knocked
   const hangUp = (): void => void conversation.close()
@@ -158,10 +158,10 @@ function whyClosed(addresses: readonly string[]): string {
 }
 
 function notOpen(
-  why: "closed" | "turned-away" | "unreachable",
+  why: Exclude<InviterCallResult, { type: "open" }>,
   { addresses, expiresAtMs }: Ticket,
 ): QuorateError {
-  switch (why) {
+  switch (why.type) {
     case "closed":
       return badTicket(`no invitation is open at ${addresses.join(", ")}: ${whyClosed(addresses)}`)
     case "turned-away":
@@ -169,7 +169,7 @@ function notOpen(
         "the device at that address doesn't know this ticket, or it is no longer valid",
       )
     case "unreachable": {
-      const message = `the inviter cannot be reached at ${addresses.join(", ")}`
+      const message = `the inviter cannot be reached at ${addresses.join(", ")} (${why.codes.join(", ") || "unknown"})`
       const until = new Date(expiresAtMs).toLocaleTimeString("en-GB")
       return retryableError(
         "TIMEOUT",

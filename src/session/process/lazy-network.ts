@@ -113,6 +113,7 @@ export class LazyTransport implements Transport {
   #open(): Promise<void> {
     return (this.#opening ??= this.#startInner().catch((error: unknown) => {
       this.#opening = null
+      if (!this.#closed) this.#handlers?.log?.info("cannot start the network", { error })
       throw error
     }))
   }

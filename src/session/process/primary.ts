@@ -113,7 +113,7 @@ export async function hostProfile(
         witness,
         makeTicket: left === null ? undefined : (...about) => left.make(...about),
       })
-      const hosted = await serve(coordinator, storage, profile, lock, { committer, older })
+      const hosted = await serve(coordinator, storage, profile, lock, { committer, log, older })
       return { ...hosted, memberPort, close: () => (left?.close(), hosted.close()) }
     } catch (error) {
       storage.close()
@@ -130,7 +130,11 @@ async function serve(
   storage: Storage,
   profile: Profile,
   lock: HeldLock,
-  { committer, older }: Pick<PrimaryOptions, "committer"> & { readonly older: OldReleases },
+  {
+    committer,
+    log,
+    older,
+  }: Pick<PrimaryOptions, "committer" | "log"> & { readonly older: OldReleases },
 ): Promise<PrimaryMember> {
   try {
     // A hardened member needs this key to decrypt its tokens, so load it before callers see the
@@ -158,7 +162,7 @@ async function serve(
         // Run every step, even if an earlier one fails. If the member went on without its lock, it
         // would serve IPC clients beside the next primary process. If the lock stayed taken, no
         // process could become the primary while this application runs.
-        await inOrder([
+        await inOrder(log, [
           () => waitUntilSafeToExit({ coordinator, clock: systemClock, lock: workerLock }),
           () =>
             committer === undefined &&
@@ -185,15 +189,15 @@ function mustFinishRefresh(coordinator: MemberCoordinator, { atRest }: Profile):
 }
 
 /**
- * Runs all steps and ignores their errors, because a closing session has no caller who could fix a
- * disk.
+ * Runs all steps and only logs their errors, because a closing session has no caller who could fix
+ * a disk.
  */
-async function inOrder(steps: readonly (() => unknown)[]): Promise<void> {
+async function inOrder(log: Log | null, steps: readonly (() => unknown)[]): Promise<void> {
   for (const step of steps) {
     try {
       await step()
-    } catch {
-      // The member has already reported that its store failed. Readers keep using the older view.
+    } catch (error) {
+      log?.debug?.("a step of closing failed", { error })
     }
   }
 }

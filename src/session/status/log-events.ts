@@ -8,11 +8,14 @@ import type { Coordinator, CoordinatorEvent } from "../../core/ports/coordinator
 import { type Log, shortId } from "../../core/ports/log.ts"
 
 /** Call this before the coordinator connects. Otherwise the log misses its first events. */
-export function logEvents(coordinator: Pick<Coordinator, "subscribe">, log: Log | null): void {
-  if (log !== null) coordinator.subscribe((event) => logEvent(log, event))
+export function logEvents(
+  coordinator: Pick<Coordinator, "status" | "subscribe">,
+  log: Log | null,
+): void {
+  if (log !== null) coordinator.subscribe((event) => logEvent(log, event, coordinator))
 }
 
-function logEvent(log: Log, event: CoordinatorEvent): void {
+function logEvent(log: Log, event: CoordinatorEvent, source: Pick<Coordinator, "status">): void {
   switch (event.type) {
     case "status": {
       const { cause, nextAttemptAt, quorum, stage } = event.status
@@ -28,6 +31,7 @@ function logEvent(log: Log, event: CoordinatorEvent): void {
     case "member":
       return log.info(event.connected ? "device connected" : "device away", {
         member: shortId(event.id),
+        device: source.status().members.find(({ id }) => id === event.id)?.name,
       })
     case "attempt": {
       const { cause, durationMs, epoch, generation, outcome, waitedMs } = event

@@ -40,7 +40,7 @@ test("a member whose port is in use dials its peers, and announces the port once
 
   await expect.poll(() => stored).toEqual({ a: [a.address] })
   await member.transport.listening()
-  expect(failures).toEqual([`cannot listen on ${a.address}`])
+  expect(failures).toEqual([`cannot listen on ${a.address} (EADDRINUSE)`])
   expect(peer.seen).toEqual(["up a.0"])
 })
 

@@ -107,7 +107,7 @@ test("a listen address in use fails with INVALID_OPTIONS", async () => {
 
   await expect(startMember(optionsOf(a, [a]))).rejects.toMatchObject({
     code: "INVALID_OPTIONS",
-    message: `cannot listen on ${a.address}`,
+    message: `cannot listen on ${a.address} (EADDRINUSE)`,
   })
 })
 

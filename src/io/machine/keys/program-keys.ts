@@ -9,6 +9,7 @@ import { join } from "node:path"
 
 import { tryOrNull } from "../../../core/base/errors.ts"
 import { readKeyFile, writeOnce } from "./key-file.ts"
+import { tryOrLog } from "../log.ts"
 
 const PREFIX = ".program-key."
 const KEY_BYTES = 32
@@ -28,7 +29,9 @@ export function readProgramKeys(directory: string): readonly string[] {
     .toSorted()
     .slice(0, KEYS_MAX)
     .flatMap((name) => {
-      const key = tryOrNull(() => readKeyFile(join(directory, name), KEY_CHARACTERS))
+      const key = tryOrLog("cannot read a program's key", () =>
+        readKeyFile(join(directory, name), KEY_CHARACTERS),
+      )
       return key === null ? [] : [Buffer.from(key).toString("latin1")]
     })
 }

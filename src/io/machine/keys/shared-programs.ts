@@ -22,6 +22,7 @@ import { readKeyFile } from "./key-file.ts"
 import { placeholderDigest, placeholderId } from "./placeholders.ts"
 import { KEY_CHARACTERS, readProgramKeys } from "./program-keys.ts"
 import { announcedRevocations, revokePlaceholder } from "./revoked-placeholders.ts"
+import { tryOrLog } from "../log.ts"
 
 /** The names of the clients that `adopt` makes begin with this. */
 export const ADOPTED_CLIENT_PREFIX = "adopted."
@@ -50,7 +51,12 @@ function knownIn(clients: string): Known {
   const file = join(clients, FILE)
   // Usually there is none. Callers wait for this, and an error takes ten times as long.
   if (!existsSync(file)) return NOTHING
-  return tryOrNull(() => JSON.parse(readFileSync(file, "utf8")) as Known) ?? NOTHING
+  return (
+    tryOrLog(
+      "cannot read the shared programs",
+      () => JSON.parse(readFileSync(file, "utf8")) as Known,
+    ) ?? NOTHING
+  )
 }
 
 /** Returns a function that tells whether a program of another device has this placeholder. */
@@ -108,7 +114,9 @@ function ownPrograms(clients: string): readonly OwnProgram[] {
     .filter((name) => name.startsWith(ADOPTED_CLIENT_PREFIX))
     .flatMap((name) => {
       const path = join(clients, name)
-      const secret = tryOrNull(() => readKeyFile(path, KEY_CHARACTERS))
+      const secret = tryOrLog("cannot read a program's key", () =>
+        readKeyFile(path, KEY_CHARACTERS),
+      )
       return secret === null ? [] : [{ path, placeholders: allPlaceholdersForSecret(secret, keys) }]
     })
 }
@@ -122,8 +130,9 @@ function removeRevokedPrograms(clients: string, revoked: readonly string[]): voi
     const ids = placeholders.map(placeholderId)
     if (!ids.some((id) => revoked.includes(id))) continue
     // On a full disk the client must still be removed.
-    for (const id of ids) tryOrNull(() => revokePlaceholder(clients, id, true))
-    tryOrNull(() => rmSync(path))
+    for (const id of ids)
+      tryOrLog("cannot revoke a placeholder", () => revokePlaceholder(clients, id, true))
+    tryOrLog("cannot remove a revoked program", () => rmSync(path))
   }
 }
 
@@ -173,7 +182,7 @@ export function sharedPrograms(clients: string, self: string): SharedPrograms {
       }
       if (isDeepStrictEqual({ ...before, self }, next)) return
       // If the disk is full, nothing is lost, because it comes again with the next token.
-      tryOrNull(() => {
+      tryOrLog("cannot save the shared programs", () => {
         mkdirSync(clients, { recursive: true, mode: 0o700 })
         writeDurably(join(clients, FILE), JSON.stringify(next))
       })

@@ -9,8 +9,8 @@ import { readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { tryOrNull } from "../../../core/base/errors.ts"
 import { runTool } from "../system-tool.ts"
+import { tryOrLog } from "../log.ts"
 
 export const isWindows = (): boolean => process.platform === "win32"
 
@@ -27,7 +27,7 @@ export function systemTool(name: string): string {
  * the system. It stays open if the system rejects that.
  */
 export function restrictFolderToOwner(folder: string): void {
-  tryOrNull(() => {
+  tryOrLog("cannot restrict a folder to its owner", () => {
     const rights = [ownSid(), SYSTEM_SID].map((sid) => `*${sid}:(OI)(CI)F`)
     runTool(systemTool("icacls"), [folder, "/inheritance:r", "/grant:r", ...rights])
   })

@@ -107,7 +107,8 @@ function readPipeFile(file: string): string | null {
 }
 
 function pipeFileUnusable(file: string, cause: unknown): QuorateError {
-  return new QuorateError("STORE_UNUSABLE", "store", `${file} cannot be used`, {
+  const message = `${file} cannot be used (${errorCodeOrNull(cause) ?? "unknown"})`
+  return new QuorateError("STORE_UNUSABLE", "store", message, {
     cause,
     hint: "Check the profile directory, or choose another one.",
   })
