@@ -57,6 +57,7 @@ export const OWN_CAUSES = {
   keychain_unavailable: ["keychain_unavailable"],
   host_lost: ["host_lost", "timeout", "internal", "closed"],
   host_silent: ["host_silent", "host_busy"],
+  host_denied: ["host_denied"],
   host_version: ["host_version"],
   restart_needed: ["restart_needed"],
   gateway_lost: ["gateway_lost"],

@@ -16,11 +16,11 @@ import { hasTrait } from "./traits.ts"
 export type PermanentFailure = "refused" | "fault"
 
 /**
- * Returns true if this program cannot read the record of a fleet's login. It then makes no attempt,
- * even if a caller insists.
+ * Returns true if this program cannot read the record of a fleet's login, or may not reach its
+ * primary process. It then makes no attempt, even if a caller insists.
  */
-export function isFleetRecordUnreadable(cause: StageCause): boolean {
-  return cause === "record_outdated" || cause === "key_unusable"
+export function preventsEveryAttempt(cause: StageCause): boolean {
+  return cause === "record_outdated" || cause === "key_unusable" || cause === "host_denied"
 }
 
 /**
@@ -28,7 +28,7 @@ export function isFleetRecordUnreadable(cause: StageCause): boolean {
  * retry may succeed.
  */
 export function permanentFailureOf(cause: StageCause): PermanentFailure | null {
-  if (isFleetRecordUnreadable(cause)) return "fault"
+  if (preventsEveryAttempt(cause)) return "fault"
   const reason = cause === null ? null : reasonOf("connecting", cause)
   return (["refused", "fault"] as const).find((kind) => hasTrait(reason, kind)) ?? null
 }
@@ -57,7 +57,7 @@ export function isServerBusy(cause: StageCause): boolean {
 /** Returns true if no token will come before `untilMs`, in ms since 1970. */
 export function shouldFailFast(status: WaitStatus, untilMs: number): boolean {
   const { cause, holder, inDoubtSince, leader, nextAttemptAt } = status
-  if (isFleetRecordUnreadable(cause)) return true
+  if (preventsEveryAttempt(cause)) return true
   const isUnderWay = holder !== null && inDoubtSince === null
   // Without a leader, what this member knows may be old.
   if (cause === null || leader === null || isUnderWay) return false

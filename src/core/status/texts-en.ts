@@ -61,6 +61,7 @@ export const EN = {
       "the key of this login is in a keychain that this application can't use, or is missing there",
     host_lost: "the program that managed the login has exited, and another is taking over",
     host_silent: "the program that manages the login is not responding",
+    host_denied: "this program isn't permitted to use the login's local socket",
     host_version: "the program that manages the login uses a different version of quorate",
     restart_needed: "quorate was updated while this application was running",
     gateway_lost: "the gateway cannot be reached",
@@ -155,6 +156,7 @@ export const EN = {
     keychain_unavailable:
       "Use the application that created the login, in your usual desktop session.",
     host_silent: "Restart that program, or resume it if it is suspended.",
+    host_denied: "Allow local sockets in its sandbox, or run it outside the sandbox.",
     host_version: "Restart the older application.",
     restart_needed: "Restart this application.",
     gateway_lost: "Start the gateway, or check the network.",

@@ -23,6 +23,7 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 import type { PersistedToken } from "../profile/cached-token.ts"
+import { describeStage } from "../../core/status/describe.ts"
 
 /** How long a command waits for a primary process, in ms. */
 const WAIT_FOR_PRIMARY_MS = 30_000
@@ -280,6 +281,7 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     if (this.#current !== null) return Promise.resolve(this.#current)
     return new Promise((resolve, reject) => {
       if (this.#closed) return reject(sessionClosed())
+      if (this.#trouble === "host_denied") return reject(noPrimary(this.#trouble))
       const finish = (): void => {
         this.#waiters.delete(waiter)
         cancel()
@@ -288,12 +290,9 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
         settle: (coordinator) => (finish(), resolve(coordinator)),
         fail: (error) => (finish(), reject(error)),
       }
-      const cancel = this.clock.timer(this.clock.nowMs() + WAIT_FOR_PRIMARY_MS, () => {
-        const message =
-          "the profile has had no primary process for " +
-          `${WAIT_FOR_PRIMARY_MS / 1_000} s (${this.#trouble})`
-        waiter.fail(new QuorateError("TIMEOUT", "retryable", message))
-      })
+      const cancel = this.clock.timer(this.clock.nowMs() + WAIT_FOR_PRIMARY_MS, () =>
+        waiter.fail(noPrimary(this.#trouble)),
+      )
       this.#waiters.add(waiter)
     })
   }
@@ -345,6 +344,15 @@ const ASK_NEXT_PRIMARY: {
   logout: async (next, _, error) => {
     if (next.token() !== null) throw error
   },
+}
+
+function noPrimary(cause: string): QuorateError {
+  const { text } = describeStage({ stage: "connecting", cause, suspects: [], members: [] })
+  const message = `the profile's primary process cannot be reached (${cause})`
+  return new QuorateError("TIMEOUT", "retryable", message, {
+    hint: text ?? undefined,
+    statusCause: cause,
+  })
 }
 
 /** True while the newest token isn't newer than the one that the caller has seen. */

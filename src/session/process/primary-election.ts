@@ -18,7 +18,7 @@ import { watchStopSignal } from "../../io/machine/stop-signal.ts"
 import { IpcClient } from "../../member/remote/ipc-client.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
-import type { Log } from "../../core/ports/log.ts"
+import { type Log, logFailure } from "../../core/ports/log.ts"
 import type { HeldLock, MachineLock } from "../../core/ports/machine-lock.ts"
 import type { KnownProvider } from "../../core/oauth/provider.ts"
 import { hasRecord } from "../profile/settings.ts"
@@ -122,6 +122,8 @@ export class PrimaryElection {
    * True if the last attempt reached a process that couldn't prove that it belongs to this user.
    */
   #metStranger = false
+  /** Set if the last attempt wasn't permitted to connect. */
+  #denial: QuorateError | undefined
   /** Identifies the last primary process's socket, to recognise the socket of the next primary. */
   #socketMark: string | null = null
   /** The profile's lock, between the end of a member and the start of the one that replaces it. */
@@ -160,14 +162,16 @@ export class PrimaryElection {
   /** Not awaited, because the primary may be suspended. One of an older release declines. */
   #introduceTo(role: CurrentRole | null): void {
     if (role?.role === "ipc-client" && this.#provider !== null)
-      role.coordinator.run("introduce", { provider: this.#provider }).catch(() => {})
+      role.coordinator
+        .run("introduce", { provider: this.#provider })
+        .catch(logFailure(this.#options.log, "cannot pass the provider to the primary process"))
   }
 
   /**
    * Finds the first role. If a process holds the lock but doesn't respond, the session opens anyway
    * and keeps searching. The lock is never taken away from a primary process, because it may be
-   * suspended, or on a machine that has just woken up. A full disk doesn't keep a session from
-   * opening either.
+   * suspended, or on a machine that has just woken up. Neither a full disk nor a sandbox that
+   * blocks the primary's socket keeps a session from opening.
    *
    * @throws QuorateError that the primary process or the profile's files cause; `TIMEOUT`
    *   (retryable) if no primary responds and no token is known that could be used meanwhile.
@@ -177,9 +181,10 @@ export class PrimaryElection {
     try {
       await this.#findFirstRole()
     } catch (error) {
-      const isFull = isQuorateError(error) && error.code === "STORE_FULL"
-      if (!isFull || isShortLived || !hasRecord(directory)) throw error
-      this.#seekAgainAfter("store_full")
+      const cause = causeOf(error)
+      const mayOpen = error === this.#denial || (cause === "store_full" && !isShortLived)
+      if (!mayOpen || !hasRecord(directory)) throw error
+      this.#seekAgainAfter(cause)
     }
   }
 
@@ -215,6 +220,7 @@ export class PrimaryElection {
     const greetingMs = Math.min(GREETING_MS, this.#options.patienceMs)
     const contact = await connectToPrimary(socket, greetingMs, this.#leaving.signal, hostSecret)
     this.#metStranger = contact.type === "stranger"
+    this.#denial = contact.type === "absent" ? contact.denial : undefined
     switch (contact.type) {
       case "refused":
         throw contact.error
@@ -230,8 +236,11 @@ export class PrimaryElection {
       // Only the lock decides which process is the primary. If another user's process has taken the
       // name of the primary process's pipe, the primary chooses another name.
       case "stranger":
-      case "absent":
-        return this.#mustLetSuccessorsTry ? null : this.#primary()
+      case "absent": {
+        const role = this.#mustLetSuccessorsTry ? null : await this.#primary()
+        if (role === null && this.#denial !== undefined) throw this.#denial
+        return role
+      }
       default:
         return contact satisfies never
     }
@@ -298,7 +307,7 @@ export class PrimaryElection {
     if (this.#closed || this.#currentRole !== role) return
     this.#unwatch()
     this.#keptLock = lock
-    await this.#stopServing(role).catch(() => {})
+    await this.#stopServing(role).catch(logFailure(this.#options.log, "cannot close the member"))
     this.#seekAgain()
   }
 
@@ -359,7 +368,7 @@ export class PrimaryElection {
         if (this.#accept(role)) return
       } catch (error) {
         this.#options.log?.info("found no primary process, and cannot take that role", { error })
-        this.coordinator.explain(isQuorateError(error) ? error.code.toLowerCase() : "internal")
+        this.coordinator.explain(causeOf(error))
         pauseMs = pauseAfterTrouble()
       }
       await this.#pause(pauseMs)
@@ -385,6 +394,10 @@ export class PrimaryElection {
     await this.#seeking.finally(() => this.#keptLock?.close())
     await this.#currentRole?.close()
   }
+}
+
+function causeOf(error: unknown): string {
+  return isQuorateError(error) ? (error.statusCause ?? error.code.toLowerCase()) : "internal"
 }
 
 function pauseAfterSearching(waitedMs: number): number {

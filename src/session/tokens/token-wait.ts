@@ -11,7 +11,7 @@ import {
   tokenFor,
 } from "../../core/ports/coordinator.ts"
 import {
-  isFleetRecordUnreadable,
+  preventsEveryAttempt,
   needsLoginFirst,
   lacksVoters,
   QUORUM_SEARCH_MS,
@@ -132,7 +132,7 @@ export class TokenWait {
     if (best !== null) return this.#succeed(best)
     // The standby login brings the token, whatever has ended the shared login.
     if (status.stage === "relogin") return
-    if (this.#insists && !isFleetRecordUnreadable(status.cause)) return
+    if (this.#insists && !preventsEveryAttempt(status.cause)) return
     const failsFast = !this.#isTakingLock(status) && shouldFailFast(status, this.#untilMs)
     if (failsFast && !this.#canRecoverFrom(status.cause)) return this.fail(failFastError(status))
     // This program's own settings may mend the problem long before the next attempt, and a leader

@@ -32,7 +32,8 @@ import {
   versionProblem,
 } from "./ipc-protocol.ts"
 import { isValidChallengeResponse } from "../windows/pipe.ts"
-import { refuseForeignSocket, socketName } from "./socket-file.ts"
+import { refuseForeignSocket, socketDenial, socketName } from "./socket-file.ts"
+import { logDiscarded } from "../log.ts"
 
 /** Notes to the primary process are dropped while more bytes than this are unread. */
 const NOTES_BYTES_MAX = 65_536
@@ -81,9 +82,10 @@ export interface IpcLink {
 export type ContactResult =
   | { readonly type: "link"; readonly link: IpcLink }
   /**
-   * No primary process is listening. The lock decides which process becomes the primary process.
+   * No primary process was reached. The lock decides which process becomes the primary process.
+   * With a `denial`, this process wasn't permitted to connect, so a healthy one may be listening.
    */
-  | { readonly type: "absent" }
+  | { readonly type: "absent"; readonly denial?: QuorateError }
   /** A primary process is listening but did not answer in time. It is stopped, or very busy. */
   | { readonly type: "silent" }
   /** The primary process rejected, and gave its reason. */
@@ -118,15 +120,23 @@ export async function connectToPrimary(
         if (contact.type !== "link") link.close()
         resolve(contact)
       })
+      socket.on("error", (error) => link.giveUp(failedContact(path, error)))
       const deadline = setTimeout(hangUp, timeoutMs)
       signal?.addEventListener("abort", hangUp, { once: true })
     })
     return await greeted.finally(() => name.release())
   } catch (error) {
-    // After any other error, act as if no primary process were listening. This process then tries
-    // to listen there itself, and reports the error.
-    return isQuorateError(error) ? { type: "refused", error } : { type: "absent" }
+    return failedContact(path, error)
   }
+}
+
+function failedContact(path: string, error: unknown): ContactResult {
+  if (isQuorateError(error)) return { type: "refused", error }
+  // If the kernel's queue is full, there is a primary process that doesn't accept connections.
+  if (errorCodeOrNull(error) === "EAGAIN") return { type: "silent" }
+  // Other errors, such as a lack of file descriptors, are reported when the lock is tried.
+  const denial = socketDenial(path, error)
+  return { type: "absent", ...(denial && { denial }) }
 }
 
 interface Request {
@@ -171,11 +181,6 @@ class Link implements IpcLink {
       this.#send({ type: "hello", ...this.#greeting, ...(secret && { challenge }) }),
     )
     socket.on("data", (chunk) => this.#read(chunk))
-    // If the kernel's queue is full, there is a primary process that doesn't accept connections.
-    // Every other error means that no primary process is listening.
-    socket.on("error", (error) =>
-      this.giveUp({ type: errorCodeOrNull(error) === "EAGAIN" ? "silent" : "absent" }),
-    )
     socket.on("close", () => this.#end())
   }
 
@@ -249,7 +254,8 @@ class Link implements IpcLink {
         const frame = parsePrimaryFrame(value)
         if (frame !== null) this.#frame(frame)
       }
-    } catch {
+    } catch (error) {
+      logDiscarded("cannot handle a message of the primary process", error)
       // A primary process would not send these bytes, so this connection is useless.
       this.#socket.destroy()
     }

@@ -10,6 +10,7 @@
 
 import {
   type ErrorCode,
+  errorCodeOrNull,
   type ErrorKind,
   isQuorateError,
   QuorateError,
@@ -212,7 +213,10 @@ export type PrimaryFrame =
  */
 export function failureToSend(error: unknown): WireFailure {
   if (!isQuorateError(error)) {
-    return { code: "INTERNAL", kind: "internal", message: "the primary process failed", hint: null }
+    // The message could quote a secret.
+    const what = errorCodeOrNull(error) ?? (error instanceof Error ? error.name : "unknown")
+    const message = `the primary process failed (${what})`.slice(0, MESSAGE_MAX)
+    return { code: "INTERNAL", kind: "internal", message, hint: null }
   }
   const { code, kind, message, hint, problem, statusCause } = error
   const cause = statusCause === undefined ? {} : { statusCause: statusCause.slice(0, MESSAGE_MAX) }
@@ -243,6 +247,7 @@ export function versionProblem(primary: Greeting, ipcClient: Greeting): QuorateE
     hint: primaryIsOlder
       ? "Update the program that runs the primary process, or stop it."
       : "Update this program.",
+    statusCause: "host_version",
   })
 }
 
@@ -256,6 +261,7 @@ export function callProblem(call: IpcCall, primary: Greeting): QuorateError | nu
     `${primary.version}, which does not support this operation`
   return new QuorateError("HOST_BUSY", "retryable", message, {
     hint: "Update the program that runs the primary process, or stop it.",
+    statusCause: "host_version",
   })
 }
 

@@ -10,7 +10,7 @@
 import { rmSync } from "node:fs"
 import { createServer, type Server, type Socket } from "node:net"
 
-import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
+import { errorCodeOrNull, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
 import type {
   ClusterStatus,
   Coordinator,
@@ -40,7 +40,8 @@ import {
 import { createSuccessorQueue } from "./next-primaries.ts"
 import { answerToChallenge, renamePipe } from "../windows/pipe.ts"
 import type { ProfileDirectory } from "../profile.ts"
-import { listenAt, type SocketName, socketName } from "./socket-file.ts"
+import { listenAt, socketDenial, socketName, type SocketName } from "./socket-file.ts"
+import { logDiscarded } from "../log.ts"
 
 /** How many IPC clients may be connected. Any further one is refused with `HOST_BUSY`. */
 export const CLIENTS_MAX = 128
@@ -101,7 +102,7 @@ export async function serveProfile(
   const name = await listenAsPrimary(server, directory)
   server.unref()
   // This event comes if a connection was closed before it was accepted. The server continues.
-  server.on("error", () => {})
+  server.on("error", (error) => logDiscarded("cannot accept an IPC client", error))
   const close = async (): Promise<void> => {
     const closed = new Promise<unknown>((resolve) => server.close(resolve))
     primary.close()
@@ -149,8 +150,11 @@ async function listenAsPrimary(server: Server, directory: PrimaryPlace): Promise
       renamePipe(path)
       return listenAsPrimary(server, directory)
     }
-    const message = `cannot listen at ${socket}`
-    throw new QuorateError("STORE_UNUSABLE", "store", message, { cause: error })
+    const message = `cannot listen at ${socket} (${errorCodeOrNull(error) ?? "unknown"})`
+    throw (
+      socketDenial(socket, error) ??
+      new QuorateError("STORE_UNUSABLE", "store", message, { cause: error })
+    )
   }
 }
 
@@ -339,6 +343,7 @@ class PrimaryServer {
       const result = await this.#perform(call)
       to.send({ type: "answer", id, ...result, view: this.#viewForOne() })
     } catch (error) {
+      if (!isQuorateError(error)) logDiscarded("the request of an IPC client failed", error)
       to.send({ type: "failed", id, failure: failureToSend(error) })
     } finally {
       to.waiting -= 1
@@ -412,7 +417,8 @@ class Connection {
         if (frame !== null) handlers.frame(frame)
         else if (!this.welcomed) return this.close()
       }
-    } catch {
+    } catch (error) {
+      logDiscarded("cannot handle a message of an IPC client", error)
       this.close()
     }
   }

@@ -18,7 +18,7 @@ import { tmpdir } from "node:os"
 import { basename, dirname, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { QuorateError } from "../../../core/base/errors.ts"
+import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
 import { isWindows } from "../windows/access.ts"
 
 /**
@@ -31,6 +31,26 @@ export const SOCKET_BYTES_MAX = 103
  * have just made it, and sets its mode a moment later.
  */
 const MODE_MS = 100
+
+/** From the system, from a filter on address families, and from Node's permission model. */
+const DENIALS: ReadonlySet<string | null> = new Set([
+  "EPERM",
+  "EACCES",
+  "EAFNOSUPPORT",
+  "ERR_ACCESS_DENIED",
+])
+
+/** Returns null unless `cause` says that this process isn't permitted to use the socket. */
+export function socketDenial(path: string, cause: unknown): QuorateError | null {
+  const code = errorCodeOrNull(cause)
+  if (!DENIALS.has(code)) return null
+  const message = `this process isn't permitted to use the socket ${path} (${code})`
+  return new QuorateError("STORE_UNUSABLE", "store", message, {
+    cause,
+    hint: "Allow that socket in this program's sandbox, or run the program outside it.",
+    statusCause: "host_denied",
+  })
+}
 
 export interface SocketName {
   readonly path: string
