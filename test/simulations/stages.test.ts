@@ -70,7 +70,7 @@ test.each<[string, (apart: Apart) => unknown, string]>([
   [
     "the server refuses connections",
     ({ home }) => home.world.setRoute({ refused: 1 }),
-    "Connecting... Check the network. [retry]",
+    "Connecting... Check the network, and whether it needs a proxy. [retry]",
   ],
   [
     "the server is slow",
@@ -188,7 +188,10 @@ test.each(["forced", "rejected"])("the wait for a %s token has the same phases",
     home.getToken(laptop, kind === "forced" ? { mode: "force" } : { rejected }),
   ).rejects.toMatchObject({ code: "TIMEOUT" })
 
-  expect(shown).toEqual(["5 s: Connecting...", "14 s: Connecting... Check the network. [retry]"])
+  expect(shown).toEqual([
+    "5 s: Connecting...",
+    "14 s: Connecting... Check the network, and whether it needs a proxy. [retry]",
+  ])
 })
 
 test.each([

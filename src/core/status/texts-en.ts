@@ -168,7 +168,7 @@ export const EN = {
     no_access_token: "Ask the provider to put fewer groups or claims into the token.",
     too_large: "Ask the provider for a smaller response, then log in again.",
     wrong_identity: "Log in with the account of the other devices.",
-    unreachable: "Check the network.",
+    unreachable: "Check the network, and whether it needs a proxy.",
     insecure:
       "Check this computer's clock and the network. If the certificate has expired, the provider must renew it.",
     untrusted:

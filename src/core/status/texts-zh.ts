@@ -151,7 +151,7 @@ export const ZH_HANS: typeof EN = {
     no_access_token: "请让服务提供方减少令牌中的组或声明。",
     too_large: "请让服务提供方缩小应答，然后重新登录。",
     wrong_identity: "请使用其他设备所用的账号登录。",
-    unreachable: "请检查网络。",
+    unreachable: "请检查网络，以及它是否需要代理。",
     insecure: "请检查本机时钟和网络。过期的证书须由服务提供方更新。",
     untrusted:
       "如果证书由您的组织签发，请用 NODE_EXTRA_CA_CERTS=FILE 指定该机构；否则请勿信任此网络。",

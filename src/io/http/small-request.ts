@@ -16,6 +16,8 @@ import { headersOf } from "./headers.ts"
 import { proxyOf } from "./proxy.ts"
 import { dial, parseTarget } from "./target.ts"
 import { decompressBody } from "./unpack.ts"
+import { codeThroughProxy } from "./tunnel.ts"
+import { errorCodeOrNull } from "../../core/base/errors.ts"
 
 const BYTES_MAX = 262_144
 const HEADER_BYTES_MAX = 524_288
@@ -43,7 +45,7 @@ export interface RequestContent {
  * Sends the request and returns the response. Doesn't follow redirects.
  *
  * @throws the connection's error, which has a `code`, or the signal's reason if the signal is
- *   aborted.
+ *   aborted. Through a proxy, a timeout or a broken connection has a code `PROXY_...`.
  */
 export async function sendSmallRequest(
   url: string,
@@ -51,10 +53,10 @@ export async function sendSmallRequest(
   signal: AbortSignal | undefined,
   { bytesMax = BYTES_MAX, form, json, method, proxied = false, put }: RequestContent = {},
 ): Promise<Response> {
-  const { Agent, globalAgent, request } = process.getBuiltinModule(
+  const { Agent, request } = process.getBuiltinModule(
     url.startsWith("https:") ? "node:https" : "node:http",
   )
-  const { proxyEnv } = (globalAgent as { readonly options?: AgentOptions }).options ?? {}
+  const proxyEnv = proxied ? applicationProxy(url) : undefined
   const proxy = proxyOf(url)
   const target = proxy === null ? null : parseTarget(url)
   const body = json ?? form?.toString()
@@ -65,7 +67,7 @@ export async function sendSmallRequest(
       // Don't use the global agent itself: options that an application has set there would override
       // the ones here.
       ...(target === null || typeof target === "string"
-        ? { agent: proxied && !isLoopback(new URL(url).hostname) ? new Agent({ proxyEnv }) : false }
+        ? { agent: proxyEnv === undefined ? false : new Agent({ proxyEnv }) }
         : { createConnection: () => dial(target, proxy) }),
       headers: {
         ...(body !== undefined && { "content-type": type }),
@@ -104,6 +106,26 @@ export async function sendSmallRequest(
     const headers = headersOf(incoming).map(([name, value]): [string, string] => [name, value])
     return new Response(plain.length === 0 ? null : plain, { status, headers })
   } catch (error) {
-    throw signal?.aborted === true ? signal.reason : error
+    const failure: unknown = signal?.aborted === true ? signal.reason : error
+    const isLate = failure instanceof Error && failure.name === "TimeoutError"
+    const code = isLate ? "TIMEOUT" : (errorCodeOrNull(failure) ?? "")
+    const reported = usesProxy(url, { proxied }) ? codeThroughProxy(code) : code
+    throw reported === code ? failure : errorWithCode(reported)
   }
+}
+
+export function usesProxy(url: string, { proxied = false }: RequestContent): boolean {
+  const own = proxied ? applicationProxy(url) : undefined
+  // `proxyOf` has already read the process's variables, with their exceptions.
+  return proxyOf(url) !== null || (own !== undefined && own !== process.env)
+}
+
+/** Returns the proxy variables of Node's global agent. */
+function applicationProxy(url: string): AgentOptions["proxyEnv"] {
+  const { hostname, protocol } = new URL(url)
+  const { globalAgent } = process.getBuiltinModule(
+    protocol === "https:" ? "node:https" : "node:http",
+  )
+  const { options } = globalAgent as { readonly options?: AgentOptions }
+  return isLoopback(hostname) ? undefined : options?.proxyEnv
 }

@@ -88,3 +88,12 @@ function errorBeforeOpen(error: Error): Error {
   if (code === "ECONNRESET" || code.startsWith("HPE_")) return errorWithCode("PROXY_FAILED")
   return /^E(?:[A-Z]+|AI_[A-Z]+)$/.test(code) ? errorWithCode("PROXY_UNREACHABLE") : error
 }
+
+/**
+ * Returns the code to report if a connection through a proxy has failed with `code`. The system's
+ * codes and `TIMEOUT` are left to direct connections, so a cause also tells the route.
+ */
+export function codeThroughProxy(code: string): string {
+  if (code === "TIMEOUT" || code === "ETIMEDOUT") return "PROXY_TIMEOUT"
+  return /^E(?:CONN|NET|HOST|PIPE|NOTFOUND|AI_)/.test(code) ? "PROXY_FAILED" : code
+}

@@ -10,9 +10,10 @@ import { QuorateError } from "../../core/base/errors.ts"
 import { findError } from "../../core/oauth/answers/dialects.ts"
 import { firstHeaderValue } from "../../core/oauth/answers/headers.ts"
 import type { Exchange, Outcome, PreparedRequest, SigningKey } from "../../core/oauth/types.ts"
-import { errorCodeFor } from "./metadata.ts"
+import { errorCodeFor, hintForErrorCode } from "./metadata.ts"
 import { ProofSigner } from "./proofs.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
+import { withConnectionHint } from "../http/proxy.ts"
 
 const ANSWER_MS = 10_000
 const NO_NONCE = "use_dpop_nonce"
@@ -99,9 +100,11 @@ async function askForNonce({ body, headers, url }: PreparedRequest): Promise<Res
       sent,
     )
   } catch (error) {
-    const message = "the token endpoint doesn't respond"
+    const code = errorCodeFor(error)
+    const message = `the token endpoint cannot be reached (${code})`
     throw new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-      statusCause: errorCodeFor(error),
+      hint: hintForErrorCode(code) ?? withConnectionHint("Check the network.", code),
+      statusCause: code,
     })
   }
 }

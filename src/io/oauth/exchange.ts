@@ -16,6 +16,7 @@ import { isReady, takeEarlyConnection } from "./early-connection.ts"
 import { type Header, headersOf } from "../http/headers.ts"
 import { proxyOf } from "../http/proxy.ts"
 import { dial, parseTarget, type Target } from "../http/target.ts"
+import { codeThroughProxy } from "../http/tunnel.ts"
 
 /**
  * The longest body, in bytes. This is far more than servers send, because a response that is cut
@@ -57,6 +58,7 @@ class Attempt {
   readonly #chunks: Buffer[] = []
   #bytes = 0
   #phase: ExchangePhase = "prepare"
+  #usesProxy = false
   #connected = false
   #bodySent = false
   #done = false
@@ -102,6 +104,7 @@ class Attempt {
 
   #dial(target: Target): Socket {
     const { ahead, proxy = proxyOf(this.#request.url) } = this.#options
+    this.#usesProxy = proxy !== null && target.secure
     const taken = ahead === undefined ? null : takeEarlyConnection(ahead, target)
     const socket = taken ?? dial(target, proxy)
     socket.on("error", (error: NodeJS.ErrnoException) => {
@@ -220,7 +223,9 @@ class Attempt {
     this.#done = true
     clearTimeout(this.#timer)
     clearTimeout(this.#connectTimer)
-    const failure = code === null ? null : { phase: this.#phase, code }
+    const isOfProxy = this.#usesProxy && !this.#connected
+    const failure =
+      code === null ? null : { phase: this.#phase, code: isOfProxy ? codeThroughProxy(code) : code }
     const response =
       this.#head === null
         ? null

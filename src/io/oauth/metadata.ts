@@ -22,6 +22,7 @@ import {
   readMetadata,
 } from "./metadata-document.ts"
 import { isEndpointAllowedForIssuer, parseTarget } from "../http/target.ts"
+import { withConnectionHint } from "../http/proxy.ts"
 
 const TIMEOUT_MS = 10_000
 
@@ -84,7 +85,7 @@ export async function discover(
   const code = errorCodeFor(cause)
   if (REFUSED.has(meaningOfCause(code))) throw metadataRefused(issuer, code)
   const hint = code === "EAI_AGAIN" ? "Check the network." : (hintForErrorCode(code) ?? HINT)
-  throw discoveryFailed(issuer, code, hint)
+  throw discoveryFailed(issuer, code, withConnectionHint(hint, code))
 }
 
 /** Tries each address of the document. @throws the error that says most. */
@@ -110,7 +111,7 @@ async function findMetadata(
       // Keep the first error that isn't about a missing document, because it says more.
       if (cause === null || MISSING.test(errorCodeFor(cause))) cause = error
       // After a time-out, the next document would take just as long.
-      if (errorCodeFor(error) === "TIMEOUT") break
+      if (errorCodeFor(error).endsWith("TIMEOUT")) break
     }
   }
   throw cause
@@ -192,7 +193,7 @@ function discoveryFailed(issuer: string, code: string, hint: string): QuorateErr
   let message = `no metadata found for ${name} (${code})`
   if (UNREACHED.test(code)) message = `${name} cannot be reached (${code})`
   if (code === "EAI_AGAIN")
-    message = `${name} can't be found: there is no network, or no DNS (${code})`
+    message = `${name} can't be found: its name could not be resolved (${code})`
   const statusCause = meansNoMetadata(code) ? "no_metadata" : code
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, { hint, statusCause })
 }

@@ -9,6 +9,7 @@ import { QuorateError, quote } from "../../core/base/errors.ts"
 import type { Exchange, ProviderSettings, RequestFormat } from "../../core/oauth/types.ts"
 import { errorCodeFor, discover, hintForErrorCode, type ServerMetadata } from "./metadata.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
+import { withConnectionHint } from "../http/proxy.ts"
 
 interface ServerReport {
   /** Null if the server has no metadata, and the token endpoint was configured instead. */
@@ -43,7 +44,7 @@ export async function probeServer(
   } catch (error) {
     const code = errorCodeFor(error)
     const message = `the token endpoint ${quote(tokenEndpoint)} cannot be reached (${code})`
-    const hint = hintForErrorCode(code) ?? "Check the network."
+    const hint = hintForErrorCode(code) ?? withConnectionHint("Check the network.", code)
     throw new QuorateError("DISCOVERY_FAILED", "retryable", message, { hint, statusCause: code })
   }
   // Ignore missing metadata, because that may be the reason why the token endpoint was configured.

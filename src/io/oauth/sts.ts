@@ -14,6 +14,7 @@ import {
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
 import { parseTarget } from "../http/target.ts"
+import { withConnectionHint } from "../http/proxy.ts"
 
 export interface Role {
   /** The ARN of the IAM role to assume. */
@@ -72,7 +73,8 @@ export async function assumeRole(role: Role, token: string): Promise<RoleCredent
   } catch (error) {
     if (error instanceof QuorateError) throw error
     const code = errorCodeOrNull(error)
-    throw stsUnavailable(code !== null && isCauseCode(code) ? code : "no answer")
+    const hint = withConnectionHint("Check the network.", code ?? "TIMEOUT")
+    throw stsUnavailable(code !== null && isCauseCode(code) ? code : "no answer", hint)
   }
 }
 
@@ -126,6 +128,6 @@ export function refusesLogin(): QuorateError {
   )
 }
 
-function stsUnavailable(why: string): QuorateError {
-  return retryableError("AWS_UNAVAILABLE", `AWS STS is not available at the moment (${why})`)
+function stsUnavailable(why: string, hint?: string): QuorateError {
+  return retryableError("AWS_UNAVAILABLE", `AWS STS is not available at the moment (${why})`, hint)
 }

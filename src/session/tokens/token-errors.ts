@@ -16,6 +16,7 @@ import { describeStage, reasonOf, type StageDescription } from "../../core/statu
 import { type Reason, stageTexts } from "../../core/status/texts.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
 import type { AttemptEvent, ClusterStatus } from "../types.ts"
+import { withConnectionHint } from "../../io/http/proxy.ts"
 
 export function noValidToken(): QuorateError {
   return retryableError(
@@ -151,7 +152,8 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const addresses = isLost && advice.storageProblem === null ? ADDRESS_HINT : null
   const hint = [
     detail && `${detail}.`,
-    action,
+    // The request of an in-doubt refresh had a connection, so its cause doesn't tell the route.
+    action && withConnectionHint(action, status.inDoubtSince === null ? cause : null),
     advised,
     addresses,
     advice.steps.some(({ type }) => type === "get-vote") ? VOTE_HINT : null,
@@ -200,11 +202,15 @@ export function failFastError(
 }
 
 /** The error for a caller that makes only one attempt, after that attempt has failed. */
-export function attemptFailed(status: ClusterStatus, cause: string): QuorateError {
+export function attemptFailed(
+  status: ClusterStatus,
+  cause: string,
+  isUnspent: boolean,
+): QuorateError {
   if (permanentFailureOf(cause) !== null) return failFastError(status, cause)
   const { detail } = describeCause(status, cause)
   return new QuorateError("NO_VALID_TOKEN", "retryable", detail ?? "the refresh failed", {
-    hint: "you are still logged in. Try again later",
+    hint: withConnectionHint("you are still logged in. Try again later.", isUnspent ? cause : null),
     statusCause: cause,
   })
 }

@@ -71,11 +71,11 @@ test.each<[string, Partial<AdviceStatus>, string]>([
 
 test("the text and the labels are finished, in both languages", () => {
   expect(describeStage(status("ECONNREFUSED"))).toMatchObject({
-    text: "The server cannot be reached (ECONNREFUSED). Check the network.",
+    text: "The server cannot be reached (ECONNREFUSED). Check the network, and whether it needs a proxy.",
     actions: [{ label: "Try now" }],
   })
   expect(describeStage(status("ECONNREFUSED"), stageTexts("zh-CN"))).toMatchObject({
-    text: "无法连接服务器（ECONNREFUSED）。请检查网络。",
+    text: "无法连接服务器（ECONNREFUSED）。请检查网络，以及它是否需要代理。",
     actions: [{ label: "立即重试" }],
   })
 })

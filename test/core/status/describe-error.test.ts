@@ -87,7 +87,7 @@ describe("an error in words for people", () => {
       }),
       "That did not work",
       "the server cannot be reached (ECONNREFUSED)",
-      "Check the network.",
+      "Check the network, and whether it needs a proxy.",
     ],
   ])("an error in words for people: %s", (_, error, title, detail, action) => {
     expect(describeError(error)).toMatchObject({ silent: false, title, detail, action })

@@ -1,7 +1,7 @@
 // Requests to the authorization server through a proxy: which requests use it, and which failure is
 // recorded if it doesn't work.
 
-import { createServer, type Server } from "node:http"
+import http, { createServer, type Server } from "node:http"
 import dns from "node:dns"
 import { once } from "node:events"
 import { type AddressInfo, connect } from "node:net"
@@ -19,6 +19,7 @@ import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { type RawServer, reply, secureServer } from "../oauth/misbehaving.ts"
 import { replaceIn, setVariables } from "../machine/imitated.ts"
 import { BODY, closeAll, PAIR, post, closeLater } from "../oauth/sending.ts"
+import { discover } from "../../../src/io/oauth/metadata.ts"
 
 // Another test in this process may have run a command, which follows the proxy variables from then
 // on.
@@ -217,4 +218,56 @@ test("what a proxy delivers before it hangs up can still be read afterwards", as
   const read = await buffer(tunnel)
 
   expect(read.length).toBe(sent.length)
+})
+
+test("a proxy that never responds is named, in a refresh and in discovery", async () => {
+  const silent = createServer().on("connect", (_, client) =>
+    client
+      .on("error", () => {})
+      .on("end", () => client.destroy())
+      .resume(),
+  )
+  await once(silent.listen(0, "127.0.0.1"), "listening")
+  onTestFinished(() => void silent.close())
+  proxyOf("https://as.example", {
+    HTTPS_PROXY: `127.0.0.1:${(silent.address() as AddressInfo).port}`,
+  })
+
+  const { failure } = await sendExchange(post("https://as.example/token"), {
+    claim: () => true,
+    timeoutMs: 50,
+  })
+
+  expect(failure?.code).toBe("PROXY_TIMEOUT")
+  await expect(discover("https://as.example", { timeoutMs: 50 })).rejects.toMatchObject({
+    statusCause: "PROXY_TIMEOUT",
+    hint: "Check HTTPS_PROXY and the network.",
+  })
+})
+
+test("a direct connection that fails says that it used no proxy", async () => {
+  const error = Object.assign(new Error("no DNS"), { code: "EAI_AGAIN" })
+  replaceIn(dns, {
+    lookup: (_host: string, _options: unknown, done: (error: Error) => void) =>
+      void setImmediate(done, error),
+  })
+  proxyOf("https://as.example", {})
+
+  await expect(discover("https://as.example")).rejects.toMatchObject({
+    hint: expect.stringMatching(/used no proxy.*HTTPS_PROXY/),
+  })
+})
+
+test("a refresh keeps its TLS connection where an editor adds its agent to every request", async () => {
+  const server = await trustedServer()
+  const { request } = http
+  replaceIn(http, {
+    request: (options: http.RequestOptions) => request({ ...options, agent: new http.Agent() }),
+  })
+
+  const exchange = await sendExchange(post(`https://127.0.0.1:${server.port}/token`), {
+    claim: () => true,
+  })
+
+  expect(exchange).toMatchObject({ failure: null, response: { status: 200 } })
 })

@@ -17,18 +17,19 @@ import { exchangeParameters, resourcesOf } from "../../../core/oauth/refresh-par
 import { parseLifetimeSeconds } from "../../../core/oauth/answers/lifetime.ts"
 import type { RefreshParameters } from "../../../core/oauth/types.ts"
 import {
-  deviceCodeExpiredError,
   CODE_EXCHANGE_TIMEOUT_MS,
+  deviceCodeExpiredError,
+  errorCodeOf,
   isServerError,
+  loginError,
   type LoginExtras,
   type LoginResponse,
   type LoginServer,
-  toLoginResponse,
+  loginStep,
   safeEndpoint,
   scopeParameter,
+  toLoginResponse,
   withIdTokenIssuer,
-  loginStep,
-  errorCodeOf,
 } from "./login.ts"
 import { withServerTime } from "../id-token-time.ts"
 import { longPause } from "../../http/long-pause.ts"
@@ -119,18 +120,20 @@ async function poll(
   const { signal } = at.request
   const endsAtMs = performance.now() + code.expires_in * 1_000
   let seconds = intervalSeconds
-  let isRepeated = false
+  let failure: unknown = null
   while (performance.now() < endsAtMs) {
     await loginStep(signal, () => longPause(seconds * 1_000, { signal }))
+    const isRepeated = failure !== null
     const answer = await loginStep(signal, () =>
       askForTokens(at, code.device_code, { isRepeated, refreshParameters }),
     )
-    if (typeof answer !== "string") return answer
+    if (typeof answer !== "string" && !("error" in answer)) return answer
     // Ask less often if the server wants that, and also if the connection failed.
     if (answer !== "authorization_pending") seconds += SLOWER_SECONDS
-    isRepeated = !STILL_WAITING.has(answer)
+    failure = typeof answer === "string" ? null : answer.error
   }
-  throw deviceCodeExpiredError()
+  // The user may have entered the code while the server couldn't be asked.
+  throw failure === null ? deviceCodeExpiredError() : loginError(failure)
 }
 
 /**
@@ -147,7 +150,10 @@ function expiresTooEarly(lifeSeconds: number, intervalSeconds: number): QuorateE
   )
 }
 
-/** Asks the server once. Returns the tokens, or the error code if it is worth asking again. */
+/** The tokens, the server's code for a pending login, or the error of a request to repeat. */
+type PollResult = LoginResponse | string | { readonly error: unknown }
+
+/** Asks the server once. */
 async function askForTokens(
   at: LoginServer,
   deviceCode: string,
@@ -155,7 +161,7 @@ async function askForTokens(
     isRepeated,
     refreshParameters,
   }: { readonly isRepeated: boolean; readonly refreshParameters: RefreshParameters | null },
-): Promise<LoginResponse | string> {
+): Promise<PollResult> {
   const issuedAtMs = Date.now()
   const { authentication, client, request, server } = at
   let answer: Response
@@ -173,7 +179,7 @@ async function askForTokens(
     request.signal.throwIfAborted()
     // The client may have a wrong secret. Asking until the code ends would only hide that.
     if (isQuorateError(error) && error.statusCause === "http_401") throw error
-    return errorCodeOf(error)
+    return { error }
   }
   try {
     const own = await withIdTokenIssuer(server, answer)

@@ -38,6 +38,7 @@ import { discover, errorCodeFor, hintForErrorCode } from "../metadata.ts"
 import { clockOffsetFromResponse } from "../probe.ts"
 import { isEndpointAllowedForIssuer } from "../../http/target.ts"
 import { createClientAuth } from "../token-endpoint.ts"
+import { withConnectionHint } from "../../http/proxy.ts"
 
 export interface LoginServer {
   readonly server: AuthorizationServer
@@ -230,7 +231,7 @@ const CLIENT_REFUSED: ReadonlySet<string> = new Set([
   "incorrect_client_credentials",
 ])
 
-function loginError(error: unknown): unknown {
+export function loginError(error: unknown): unknown {
   if (isQuorateError(error)) return error
   const word = errorCodeOf(error)
   if (word === "access_denied") {
@@ -268,7 +269,8 @@ function loginError(error: unknown): unknown {
     "retryable",
     `the login failed because of a network error (${word})`,
     {
-      hint: hintForErrorCode(word) ?? "Check the network, then log in again.",
+      hint:
+        hintForErrorCode(word) ?? withConnectionHint("Check the network, then log in again.", word),
       statusCause: word,
     },
   )

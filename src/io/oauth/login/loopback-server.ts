@@ -121,7 +121,10 @@ async function listenAt(host: string, port: string, handle: RequestListener): Pr
     const message = `the browser's redirect cannot be received at ${host}:${port} (${errorCodeOrNull(error) ?? "UNKNOWN"})`
     throw new QuorateError("CANNOT_LISTEN", "usage", message, {
       cause: error,
-      hint: "Cancel the other login or stop the program that uses this port, or choose another redirect URI.",
+      hint:
+        errorCodeOrNull(error) !== "EADDRINUSE"
+          ? "This program can't listen there. Check its sandbox, choose another redirect URI, or log in with a device code."
+          : "Cancel the other login or stop the program that uses this port, or choose another redirect URI.",
     })
   }
 }

@@ -379,3 +379,13 @@ test("a device login outlasts each passing failure of a poll", { tags: "long" },
 
   for (const { text } of await Promise.all(logins)) expect(text).toContain("refresh_token")
 })
+
+test(
+  "a code that expires while the server fails isn't blamed on the user",
+  { tags: "long" },
+  async () => {
+    const at = await server([GATEWAY, GATEWAY], { expires_in: 1, interval: 0.999 })
+
+    await expect(onDevice(at)).rejects.toThrow("HTTP 502")
+  },
+)

@@ -14,6 +14,7 @@ import { setUpClient } from "../login/init.ts"
 import { type LoggedIn, logInHere } from "../login/login.ts"
 import { parseServerAddress } from "./choose-service.ts"
 import { readProfileSettings } from "../../terminal/reach.ts"
+import { withConnectionHint } from "#http/proxy"
 
 type Wrong = "address" | "client"
 
@@ -85,6 +86,9 @@ function withWayBack(error: unknown): unknown {
   return withErrorMessage(
     error,
     error.message,
-    "run `quorate up` again later; your client is saved",
+    withConnectionHint(
+      "run `quorate up` again later; your client is saved.",
+      error.statusCause ?? null,
+    ),
   )
 }
