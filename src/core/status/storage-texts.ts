@@ -13,6 +13,8 @@ export type StorageProblem =
   | "failed_here"
   | "disk_full"
   | "unknown_host"
+  | "untrusted"
+  | "wrong_clock"
   | "no_credentials"
   | "denied"
   | "not_found"
@@ -60,6 +62,14 @@ export const STORAGE_EN: StorageTexts = {
   unknown_host: [
     "SSH doesn't know the host's key, or the key has changed",
     "connect once with `ssh` as this user, and verify the key",
+  ],
+  untrusted: [
+    "the storage's certificate could not be verified",
+    "check the URL, this computer's clock, and whether this network requires you to sign in. Add your organisation's authority with NODE_EXTRA_CA_CERTS=FILE",
+  ],
+  wrong_clock: [
+    "the storage rejects requests because its clock and this computer's differ too much",
+    "correct this computer's clock and its time zone",
   ],
   no_credentials: [
     "there are no credentials for the bucket",
@@ -113,6 +123,11 @@ export const STORAGE_ZH: StorageTexts = {
   failed_here: ["此次尝试在本设备上失败", "请检查磁盘和临时文件夹，并查看日志"],
   disk_full: ["磁盘已满", "请释放一些磁盘空间"],
   unknown_host: ["SSH 不认识主机密钥，或密钥已更改", "请以此用户身份用 `ssh` 连接一次，并核对密钥"],
+  untrusted: [
+    "无法验证存储的证书",
+    "请检查 URL、此计算机的时钟，以及此网络是否需要登录。可用 NODE_EXTRA_CA_CERTS=FILE 添加你所在组织的证书颁发机构",
+  ],
+  wrong_clock: ["存储与此计算机的时钟相差太大，因此拒绝了请求", "请校正此计算机的时钟和时区"],
   no_credentials: [
     "没有存储桶的凭据",
     "请设置 AWS_ACCESS_KEY_ID 和 AWS_SECRET_ACCESS_KEY，然后用相同的 URL 重新设置存储见证节点以保存它们",

@@ -11,6 +11,8 @@ const LINES_MAX = 4
 const SEARCHED = { lines: 100, lineLength: 1_000 }
 const RATE_LIMIT = /(?:error:|HTTP) 429/
 const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
+const SSH_TIMEOUT = /^ssh: connect to host .* timed out/m
+const SSH_BLOCKED = "If this network blocks SSH, use another port or an HTTPS URL"
 /** git's advice after this line would push the file's name out of the error. */
 const LOCK_FILE = /Unable to create '([^']{1,500}\.lock)': File exists/
 const NO_SPACE = /No space left on device|Disk quota exceeded|Out of diskspace/
@@ -83,6 +85,7 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
   // ssh prints a long warning before that line. A host explains itself before git's own line.
   const cause = problem === "unknown_host" ? lines.filter((line) => pattern?.test(line)) : lines
   const detail = storageWords(cause.slice(-LINES_MAX), secrets)
+  if (SSH_TIMEOUT.test(text)) return new StorageError(problem, `${detail}. ${SSH_BLOCKED}`)
   const isSshDenial = problem === "denied" && SSH_DENIAL.test(text)
   return isSshDenial ? new SshDenial(detail) : new StorageError(problem, detail)
 }

@@ -59,6 +59,7 @@ export function gitStorage(
             remote.contact(sshEnv, (address, remoteEnv) =>
               runGit(path, [...args, "--", address, refspec], {
                 env: remoteEnv,
+                secrets: remote.secrets,
                 signal,
                 sparesChildren,
               }),

@@ -6,6 +6,7 @@ import { join } from "node:path"
 
 import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
+import { storageWords } from "./words.ts"
 
 export interface GitResult {
   readonly isOk: boolean
@@ -20,6 +21,8 @@ export interface GitOptions {
   readonly env?: NodeJS.ProcessEnv | undefined
   /** If git has to be ended, the programs that it has started get no signal. */
   readonly sparesChildren?: boolean | undefined
+  /** These are removed from an error. */
+  readonly secrets?: readonly string[] | undefined
 }
 
 /** These would point git at the repository of a program that runs quorate, such as a git hook. */
@@ -34,6 +37,8 @@ const NO_PROMPTS = {
   SSH_ASKPASS_REQUIRE: process.platform === "win32" ? "force" : "never",
 }
 const OUTPUT_BYTES_MAX = 2 * OBJECT_BYTES_MAX
+/** How many lines of git's output the error of a timeout quotes. */
+const LAST_LINES = 2
 
 export const GIT_TIMEOUT = "git didn't finish in time"
 
@@ -58,7 +63,7 @@ function withoutBundledLibraries({
 export function runGit(
   repository: string,
   args: readonly string[],
-  { env: given = process.env, input, signal, sparesChildren = false }: GitOptions,
+  { env: given = process.env, input, secrets, signal, sparesChildren = false }: GitOptions,
 ): Promise<GitResult> {
   const inherited = Object.entries(given).filter(([name]) => !REPOSITORY_VARIABLES.test(name))
   const env = {
@@ -83,9 +88,16 @@ export function runGit(
     }
     const aborted = (): void => {
       stop()
-      reject(new StorageError("unreachable", GIT_TIMEOUT))
+      // ssh or a credential helper may have said what it waits for. A cut line may end in a part of
+      // a secret, which wouldn't be recognized.
+      const lines = String(Buffer.concat(stderr))
+        .split("\n")
+        .slice(-1 - LAST_LINES, -1)
+      const words = storageWords(lines, secrets)
+      reject(
+        new StorageError("unreachable", words === "" ? GIT_TIMEOUT : `${GIT_TIMEOUT}: ${words}`),
+      )
     }
-    signal.addEventListener("abort", aborted)
     child.on("error", (error) =>
       reject(
         new StorageError(
@@ -95,6 +107,9 @@ export function runGit(
         ),
       ),
     )
+    // If this process has run out of file descriptors, the streams are missing.
+    if ((child.stdout as unknown) === undefined) return
+    signal.addEventListener("abort", aborted)
     let bytes = 0
     const [stdout = [], stderr = []] = [child.stdout, child.stderr].map((stream) => {
       const chunks: Buffer[] = []
@@ -104,13 +119,13 @@ export function runGit(
       })
       return chunks
     })
-    child.on("close", (code) => {
+    child.on("close", (code, killedBy) => {
       signal.removeEventListener("abort", aborted)
       const [out, problems] = [Buffer.concat(stdout), Buffer.concat(stderr)]
       resolve({
         isOk: code === 0 && bytes <= OUTPUT_BYTES_MAX,
         stdout: out,
-        stderr: problems.toString(),
+        stderr: problems.toString() || (killedBy === null ? "" : `git was ended by ${killedBy}`),
       })
     })
     child.stdin.on("error", () => {}).end(input)

@@ -16,9 +16,10 @@ import {
   StorageError,
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
-import { sendSmallRequest } from "../http/small-request.ts"
+import { sendSmallRequest, usesProxy } from "../http/small-request.ts"
 import { RateLimitError } from "./rate-limit.ts"
 import { storageWords } from "./words.ts"
+import { parseCause } from "../../core/refresh/causes.ts"
 
 /**
  * MinIO ignores `If-Match` if the object is missing. A write from an old copy would then bring back
@@ -117,8 +118,10 @@ async function send(
   try {
     return await sendSmallRequest(address, signed, signal, content)
   } catch (error) {
-    const code = errorCodeOrNull(error)
-    if (code !== "TOO_LARGE") throw new StorageError("unreachable", code ?? "no response in time")
+    const code = errorCodeOrNull(error) ?? "no response in time"
+    const detail = `${code}, ${usesProxy(address, content) ? "through" : "without"} a proxy`
+    if (parseCause(code).type === "certificate") throw new StorageError("untrusted", detail)
+    if (code !== "TOO_LARGE") throw new StorageError("unreachable", detail)
     const object = `s3:/${new URL(address).pathname}`
     throw new StorageError("unreadable", `it is too large for a witness: delete ${object}`)
   }
@@ -154,6 +157,7 @@ async function errorOf(response: Response, keys: BucketKeys): Promise<StorageErr
   if (status === 429) return new RateLimitError(detail, askedMs)
   if (status === 501) return new StorageError("no_swap", detail)
   if (code === "NoSuchBucket") return new StorageError("not_found", detail)
+  if (code === "RequestTimeTooSkewed") return new StorageError("wrong_clock", detail)
   if (status === 401 || status === 403 || INVALID_KEYS.includes(code))
     return new StorageError("denied", detail)
   return new StorageError(status >= 500 ? "unavailable" : "refused", detail, askedMs)

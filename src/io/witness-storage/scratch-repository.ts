@@ -45,7 +45,7 @@ export async function removeAbandonedRepositories(): Promise<void> {
 
 function failHere(error: unknown): never {
   const detail = `the temporary folder can't be written: ${errorCodeOrNull(error) ?? "no reason"}`
-  throw new StorageError("failed_here", detail)
+  throw new StorageError(errorCodeOrNull(error) === "ENOSPC" ? "disk_full" : "failed_here", detail)
 }
 
 function remove(path: string): Promise<void> {

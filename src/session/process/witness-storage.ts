@@ -41,8 +41,9 @@ import {
 } from "../../member/storage-witness/storage-witness.ts"
 import type { MemberOptions } from "../../member/types.ts"
 import { checkAlone, runLatestSetup } from "./storage-checks.ts"
+import { withCallLog } from "../../io/witness-storage/logged.ts"
 
-type Device = Pick<MemberOptions, "crypto" | "founders" | "self" | "storage">
+type Device = Pick<MemberOptions, "crypto" | "founders" | "log" | "self" | "storage">
 
 interface SavedKeys {
   readonly url: string
@@ -218,7 +219,7 @@ function completeUrl(given: string): string {
 function objectsAt(
   url: string,
   keys: () => readonly BucketKeys[],
-  { crypto, founders: { clusterId }, self }: Device,
+  { crypto, founders: { clusterId }, log, self }: Device,
   closing: AbortSignal,
 ): Objects {
   const nameOf = (what: string): string =>
@@ -230,9 +231,12 @@ function objectsAt(
   }
   const open = (name: string): WitnessStorage =>
     withRateLimitRetries(
-      isBucket(url)
-        ? s3Storage(url, name, deadline, keys)
-        : gitStorage(url, name, deadline, { closing }),
+      withCallLog(
+        isBucket(url)
+          ? s3Storage(url, name, deadline, keys)
+          : gitStorage(url, name, deadline, { closing }),
+        log,
+      ),
       closing,
     )
   const name = `check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`

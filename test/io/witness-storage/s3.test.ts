@@ -7,6 +7,10 @@ import { verifyCompareAndSwap } from "../../../src/io/witness-storage/check-swap
 import { withRateLimitRetries } from "../../../src/io/witness-storage/rate-limit.ts"
 import { s3Storage } from "../../../src/io/witness-storage/s3.ts"
 import { startBucket } from "../../helpers/bucket.ts"
+import { withCallLog } from "../../../src/io/witness-storage/logged.ts"
+import { openLog } from "../../../src/io/machine/log.ts"
+import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
+import { secureServer } from "../oauth/misbehaving.ts"
 
 const never = (): AbortSignal => new AbortController().signal
 
@@ -92,6 +96,7 @@ test.for([
   ],
   [400, "ExpiredToken", "the-session-token has\nexpired", "denied", "*** has expired"],
   [403, "SignatureDoesNotMatch", "the-secret-key \u001B[2J", "denied", "*** ?[2J"],
+  [403, "RequestTimeTooSkewed", "The difference is too large.", "wrong_clock", "too large"],
   [503, "SlowDown", "Please reduce your request rate.", "unavailable", "reduce your request rate"],
 ] as const)(
   "HTTP %i %s is reported in the bucket's words",
@@ -136,4 +141,39 @@ test("a write is repeated a few times after HTTP 429, but not after an unclear f
 
   refusals.push(limit, limit)
   expect(await write()).not.toBeNull()
+})
+
+test("a bucket with an unknown certificate isn't reported as unreachable", async () => {
+  const { cert, key } = selfSigned()
+  const server = await secureServer({ cert: Buffer.from(cert), key: Buffer.from(key) }, () => {})
+  onTestFinished(() => server.close())
+
+  await expect(
+    open(`s3://bucket?endpoint=https://127.0.0.1:${server.port}`).read(),
+  ).rejects.toMatchObject({
+    problem: "untrusted",
+    detail: "DEPTH_ZERO_SELF_SIGNED_CERT, without a proxy",
+  })
+})
+
+test("the debug log has each call with its result and duration, and no key", async () => {
+  const { refusals, url } = await startBucket()
+  const lines: string[] = []
+  const storage = withCallLog(
+    open(url),
+    openLog((line) => lines.push(line)),
+  )
+
+  await storage.read()
+  await storage.swap(null, randomBytes(8))
+  await storage.swap(null, randomBytes(8))
+  refusals.push([403, "AccessDenied", "the-secret-key"])
+  await expect(storage.read()).rejects.toMatchObject({ problem: "denied" })
+
+  expect(lines.map((line) => / debug (.*) ms=\d+$/.exec(line)?.[1])).toEqual([
+    "storage read: result=missing",
+    "storage write: result=ok",
+    "storage write: result=conflict",
+    'storage read: result=denied error="HTTP 403 AccessDenied: ***"',
+  ])
 })

@@ -121,6 +121,30 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     await expect(storage.read()).rejects.toMatchObject({ problem: "unreachable" })
   })
 
+  test.runIf(isPosix)("a call that hangs quotes what ssh was waiting for", async () => {
+    const [ended, mark] = [new AbortController(), join(directory(), "printed")]
+    stubSsh(`echo "Confirm user presence" >&2; : > ${mark}; exec sleep 60`)
+    const read = gitStorage("git@localhost:private.git", "object", () => ended.signal).read()
+    await expect.poll(() => existsSync(mark)).toBe(true)
+    // The pipe is read between these two turns of the event loop at the latest.
+    await new Promise((done) => setImmediate(() => setImmediate(done)))
+
+    ended.abort()
+
+    await expect(read).rejects.toThrow("git didn't finish in time: Confirm user presence")
+  })
+
+  test.runIf(isPosix)(
+    "ssh gets a timeout of its own, so that it names a blocked port",
+    async () => {
+      stubSsh(
+        `case "$*" in *ConnectTimeout=*) echo "ssh: connect to host localhost port 22: Connection timed out" >&2;; esac; exit 255`,
+      )
+      const read = gitStorage("git@localhost:private.git", "object", never).read()
+      await expect(read).rejects.toThrow(/port 22: .* blocks SSH/)
+    },
+  )
+
   test("an abandoned temporary repository is removed, but not one that is in use", async () => {
     const [path, temporary] = [repository(), directory()]
     for (const name of ["TMPDIR", "TEMP"]) vi.stubEnv(name, temporary)
