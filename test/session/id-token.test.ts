@@ -97,7 +97,11 @@ test("an expired ID token is never returned, and the server is asked only once f
   const { server, session } = await loggedIn(-60)
 
   for (let call = 0; call < 3; call += 1) {
-    await expect(session.idToken()).rejects.toMatchObject({ code: "NO_ID_TOKEN", kind: "login" })
+    await expect(session.idToken()).rejects.toMatchObject({
+      code: "NO_ID_TOKEN",
+      kind: "login",
+      hint: expect.stringContaining("invalid or longer than 16384"),
+    })
   }
 
   expect(server.tokenRequests()).toHaveLength(1)

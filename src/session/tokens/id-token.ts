@@ -10,6 +10,7 @@ import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import { isOlder } from "../../core/refresh/types.ts"
 import { wasIssuedBefore } from "./token-match.ts"
 import type { GetTokenOptions, IdToken, IdTokenOptions, Session } from "../types.ts"
+import { ID_TOKEN_LENGTH_MAX } from "../../core/oauth/answers/tokens.ts"
 
 export interface IdTokenSource {
   readonly coordinator: Pick<Coordinator, "token">
@@ -65,6 +66,6 @@ function noIdToken(): QuorateError {
   return loginError(
     "NO_ID_TOKEN",
     "the login has no valid ID token",
-    "log in again with `openid` in the scope, because this server sends no ID token with a refresh",
+    `log in again with \`openid\` in the scope, because some servers send no ID token with a refresh. One that is invalid or longer than ${ID_TOKEN_LENGTH_MAX} characters is dropped: ask the provider to put fewer groups or claims into it`,
   )
 }

@@ -43,7 +43,7 @@ const SCHEME = /^(?:authorization: *)?bearer +/i
  */
 export const PAIR_BYTES_MAX = 60_000
 /** The longest ID token to keep. That is enough for one with hundreds of groups. */
-const ID_TOKEN_LENGTH_MAX = 16_384
+export const ID_TOKEN_LENGTH_MAX = 16_384
 /** The longest `sub` to keep. OIDC Core §2 allows only 255 characters. */
 const SUBJECT_LENGTH_MAX = 2_048
 
