@@ -9,15 +9,36 @@ import { join } from "node:path"
 import { describeError, isQuorateError, openSession, type Session } from "quorate"
 import * as vscode from "vscode"
 
+const inherited = { ...process.env }
 let provider: Provider | undefined
 
 export function activate(context: vscode.ExtensionContext): void {
+  useEditorProxy()
   // The login and its key are on the machine where this code runs. If a remote window is opened
   // from another computer, they are on the remote machine.
   provider = new Provider(join(context.globalStorageUri.fsPath, "login"))
   context.subscriptions.push(
     vscode.authentication.registerAuthenticationProvider("example", "Example", provider),
+    vscode.workspace.onDidChangeConfiguration((change) => {
+      if (change.affectsConfiguration("http")) useEditorProxy()
+    }),
   )
+}
+
+/** quorate opens its own connections, and takes their proxy from these variables. */
+function useEditorProxy(): void {
+  const settings = vscode.workspace.getConfiguration("http")
+  const proxy =
+    settings.get<string>("proxy") || inherited["https_proxy"] || inherited["HTTPS_PROXY"]
+  // Other extensions share the variables, so leave them alone where there has been no proxy.
+  if (!proxy && !process.env["https_proxy"]) return
+  const except =
+    settings.get<string[]>("noProxy")?.join() || inherited["no_proxy"] || inherited["NO_PROXY"]
+  Object.assign(process.env, {
+    https_proxy: proxy ?? "",
+    no_proxy: except ?? "",
+    NODE_USE_ENV_PROXY: "1",
+  })
 }
 
 /**

@@ -44,6 +44,12 @@ export const window = {
   },
 }
 
+export const workspace = {
+  getConfiguration: (): ReadonlyMap<string, unknown> =>
+    new Map([["proxy", process.env["EXAMPLE_PROXY"]]]),
+  onDidChangeConfiguration: (): vscode.Disposable => ({ dispose() {} }),
+}
+
 export const ProgressLocation = { Notification: 15 } as const
 export const Uri = { parse: (text: string): URL => new URL(text) }
 export const env = {

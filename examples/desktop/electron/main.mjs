@@ -19,6 +19,7 @@ import { safeStorageKey } from "quorate/electron"
 
 import { present } from "../presenter.ts"
 import { ACTIONS } from "../view.ts"
+import { useSystemProxy } from "./system-proxy.mjs"
 
 /** The default is the test server that the README starts. */
 const ISSUER = process.env["EXAMPLE_ISSUER"] ?? "http://127.0.0.1:8765"
@@ -39,6 +40,7 @@ async function start() {
   })
   // Opening a session keeps this thread busy for a moment, so show the page first.
   await window.loadFile("page.html")
+  await useSystemProxy(ISSUER)
 
   const { account, act, redraw } = present(
     hostname().slice(0, 64),
@@ -53,6 +55,8 @@ async function start() {
       openBrowser: (url) => shell.openExternal(url),
     },
     (view) => {
+      // A failure changes the view, and may mean that this is another network.
+      void useSystemProxy(ISSUER)
       if (!window.isDestroyed()) window.webContents.send("view", view)
     },
   )

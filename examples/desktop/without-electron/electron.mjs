@@ -23,6 +23,7 @@ class App extends EventEmitter {
   whenReady = () => this.#ready.promise
   getPath = () => process.env["EXAMPLE_DATA"]
   getAppPath = () => join(import.meta.dirname, "../electron")
+  resolveProxy = async () => "DIRECT"
   exit = () => process.exit()
   open = () => this.#ready.resolve()
   quit() {
