@@ -306,18 +306,31 @@ test("an Electron application whose main file is CommonJS reports that it cannot
   expect(windows()).toHaveLength(1)
 })
 
-test(
-  "with the Electron guide's recipe, a committer finishes the refresh of a CommonJS bundle that keeps its own key",
+test("quorate/program shares no module with the worker, which would wait for the suspended main file", () => {
+  const code = readFileSync(join(source, "node_modules/quorate/dist/lib/run-program.js"), "utf8")
+
+  expect(code).toContain('import("./courier-worker.js")')
+  expect(code).not.toMatch(/(?:from|import) "\./)
+})
+
+test.for([
+  { name: "the current Vite", tools: [] },
+  // Later versions of Rollup keep shared code out of a file that has a top-level `await`.
+  { name: "the Vite of Forge's template", tools: ["vite@5.4.21", "rollup@4.60.0"] },
+])(
+  "with the Electron guide's recipe and $name, a committer finishes the refresh of a CommonJS bundle that keeps its own key",
   { tags: "full" },
-  async () => {
+  async ({ tools }, { skip }) => {
+    const folder = tools.length === 0 ? join(BIN, "../..") : place("forge-tools")
+    skip(tools.length > 0 && !installed(folder, ...tools), "the npm registry is not reached")
     const guide = readFileSync(join(import.meta.dirname, "../../docs/guides/electron.md"), "utf8")
-    mkdirSync(join(source, "src"))
+    mkdirSync(join(source, "src"), { recursive: true })
     for (const [, name = "", text = ""] of guide.matchAll(/```js\n\/\/ (\S+)\n([^`]+)/g))
       writeFileSync(join(source, name), text)
     writeFileSync(join(source, "src/main.js"), WITH_SAFE_STORAGE)
     writeFileSync(join(source, "forge.mjs"), AS_FORGE)
-    const to = place("forge")
-    run(process.execPath, "forge.mjs", to, import.meta.resolve("vite"))
+    const to = mkdtempSync(join(directory, "forge-"))
+    run(process.execPath, "forge.mjs", to, join(folder, "node_modules/vite/dist/node/index.js"))
     const { executable, windows } = packaged(to, join(to, "entry.mjs"))
     const one = await lab(HOLD_ANSWERS)
     one.command = [executable]

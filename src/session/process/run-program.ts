@@ -34,6 +34,8 @@ interface ElectronProcess {
 }
 
 const NEVER_MS = 2 ** 30
+/** A worker whose code doesn't load in this time exits, because nothing else may ever end it. */
+const LOAD_MS = 30_000
 
 /**
  * Call this first in the application's main file, before anything else is loaded:
@@ -102,7 +104,9 @@ async function runRefreshWorker(): Promise<never> {
   const fail = (): never => process.exit(1)
   process.on("uncaughtException", fail).on("unhandledRejection", fail)
   process.umask(0o077)
+  const deadline = setTimeout(fail, LOAD_MS)
   const { runWorker } = await import("../../member/refresh-worker/worker.ts")
+  clearTimeout(deadline)
   runWorker(new Socket({ fd: 3 }), commitHere)
   return new Promise<never>(() => {})
 }
