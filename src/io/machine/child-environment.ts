@@ -3,12 +3,22 @@
  * program that started them has ended.
  */
 
+/** Without these, this executable may not start at all, as in a snap or with nix-ld. */
+export const LOADER_VARIABLES: readonly string[] = [
+  "LD_LIBRARY_PATH",
+  "DYLD_LIBRARY_PATH",
+  "DYLD_FALLBACK_LIBRARY_PATH",
+  "DYLD_FRAMEWORK_PATH",
+  "NIX_LD",
+  "NIX_LD_LIBRARY_PATH",
+]
 /**
- * The variables that a background process gets. They say which certificates to trust and where the
- * keychain is, and Windows needs some of them. None of them can contain a secret, code or a
- * command.
+ * The variables that a background process gets. They say where the executable's libraries are,
+ * which certificates to trust and where the keychain is, and Windows needs some of them. None of
+ * them can contain a secret or a command, or loads code that the executable doesn't ask for.
  */
 const KEPT_VARIABLES = [
+  ...LOADER_VARIABLES,
   "SSL_CERT_FILE",
   "SSL_CERT_DIR",
   "NODE_EXTRA_CA_CERTS",

@@ -10,7 +10,7 @@
 
 import { existsSync, writeFileSync } from "node:fs"
 
-import { tryOrNull } from "../../core/base/errors.ts"
+import { errorCodeOrNull, tryOrNull } from "../../core/base/errors.ts"
 import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import { isOfReplacedLogin } from "../../core/refresh/attempts.ts"
@@ -43,6 +43,7 @@ import {
 import type { ChildProcess } from "node:child_process"
 import type { Socket } from "node:net"
 import { proxyOf } from "../../io/http/proxy.ts"
+import { warnOnce } from "../../io/http/warn-once.ts"
 import type { WorkerSendJob } from "./send-request.ts"
 
 export interface DetachedRefreshWorkerOptions extends InlineRefreshWorkerOptions {
@@ -117,7 +118,10 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   }
 
   override standBy(): void {
-    this.#start()
+    const worker = this.#start()
+    // A failed start is reported now, and not only at the refresh.
+    if (worker?.isReady === false)
+      void worker.ready.then((isReady) => (isReady ? worker : this.#ready()))
   }
 
   override dial(url: string): void {
@@ -240,10 +244,13 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
         committer,
         ...(handover && { handover: handover() }),
       }
-      this.#newestProcess = RefreshWorkerProcess.start(program, setup)
       this.#options.log?.debug?.("starting a refresh worker")
-      if (this.#newestProcess === null) this.#failed()
-      else if (this.#watched !== null) this.#newestProcess.watch(this.#watched)
+      try {
+        this.#newestProcess = RefreshWorkerProcess.start(program, setup)
+      } catch (error) {
+        this.#failed(startErrorText(error))
+      }
+      if (this.#watched !== null) this.#newestProcess?.watch(this.#watched)
     }
     return this.#newestProcess
   }
@@ -253,24 +260,34 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     // been killed. So a second one may be started. If that fails too, an update may have deleted
     // the program's files.
     const fromText = workerTextArguments()
+    const { clock } = this.#options
+    let cause: string | null = null
     for (const program of [this.#program, this.#program, ...(fromText ? [fromText] : [])]) {
       const worker = this.#start(program)
       if (worker === null) return null
-      const isReady = await withTimeoutOrNull(this.#options.clock, READY_TIMEOUT_MS, worker.ready)
+      const isReady = await withTimeoutOrNull(clock, READY_TIMEOUT_MS, worker.ready)
       if (isReady === true && !worker.isOver) return worker
       // Another caller may already have started the next one.
       if (this.#newestProcess === worker) this.#newestProcess = null
       worker.abandon()
       // The process runs, but isn't a refresh worker.
       if (isReady === null) break
+      cause ??= await withTimeoutOrNull(clock, ENDING_MS, worker.exited)
     }
-    this.#failed()
+    this.#failed(cause ?? `not ready after ${READY_TIMEOUT_MS / 1_000} s`)
     return null
   }
 
-  #failed(): void {
+  #failed(cause: string): void {
     this.#failedUntilMs = this.#options.clock.nowMs() + RETRY_START_AFTER_MS
-    this.#options.log?.info("cannot start a refresh worker; sending from this process")
+    this.#options.log?.info("cannot start a refresh worker; sending from this process", { cause })
+    // The fuse has its own warning, which names the remedy.
+    if (this.#isClosed || dependsOnFuse()) return
+    warnOnce(
+      `The refresh worker failed to start (${cause}), so a crash during a refresh can lose the login. Check that the application may start its own executable, and that this runs without the variables of its launcher.`,
+      "QUORATE_PACKAGING",
+      "worker start",
+    )
   }
 
   #found(key: AttemptKey): SendResult {
@@ -290,8 +307,8 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   async #lost(key: AttemptKey, worker: RefreshWorkerProcess): Promise<SendResult> {
     const { clock, journal, lock, log } = this.#options
     log?.info("the refresh worker exited without a response")
-    const isGone = await withTimeoutOrNull(clock, ENDING_MS, worker.exited)
-    if (isGone === null || !lock.tryAcquire()) return { type: "in-doubt", cause: "courier_died" }
+    const ending = await withTimeoutOrNull(clock, ENDING_MS, worker.exited)
+    if (ending === null || !lock.tryAcquire()) return { type: "in-doubt", cause: "courier_died" }
     try {
       const { type } = journal.read(key)
       if (type === "answered") return this.#found(key)
@@ -303,6 +320,10 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   }
 }
 
+function startErrorText(error: unknown): string {
+  return errorCodeOrNull(error) ?? "the system started no process"
+}
+
 // One refresh worker process, seen from the primary process's end of the pipe. It does not
 // interpret the responses.
 
@@ -312,7 +333,8 @@ export type RefreshWorkerAnswer = Exclude<FromRefreshWorker, { type: "ready" | "
 export class RefreshWorkerProcess {
   /** False if the process exited before it was ready. */
   readonly ready: Promise<boolean>
-  readonly exited: Promise<true>
+  /** Says how the process has ended, or why it never ran. */
+  readonly exited: Promise<string>
   readonly #child: ChildProcess
   readonly #pipe: Socket
   #resolveAnswer: (heard: RefreshWorkerAnswer) => void = () => {}
@@ -320,21 +342,19 @@ export class RefreshWorkerProcess {
   #isReady = false
   #isOver = false
 
-  /** Returns null if the system starts no process. */
-  static start(program: readonly string[], setup: RefreshWorkerSetup): RefreshWorkerProcess | null {
-    try {
-      const child = takePrestartedWorker() ?? startDetached(program, true)
-      const pipe = child.stdio[3] as Socket | null
-      return pipe === null ? null : new RefreshWorkerProcess(child, pipe, setup)
-    } catch {
-      return null
-    }
+  /** @throws if the system starts no process. */
+  static start(program: readonly string[], setup: RefreshWorkerSetup): RefreshWorkerProcess {
+    const child = takePrestartedWorker() ?? startDetached(program, true)
+    return new RefreshWorkerProcess(child, child.stdio[3] as Socket, setup)
   }
 
   private constructor(child: ChildProcess, pipe: Socket, setup: RefreshWorkerSetup) {
     this.#child = child
     this.#pipe = pipe
-    this.exited = new Promise((resolve) => child.once("exit", () => resolve(true)))
+    this.exited = new Promise((resolve) => {
+      child.once("exit", (code, signal) => resolve(signal ?? `exit code ${code}`))
+      if (child.pid === undefined) child.once("error", (error) => resolve(startErrorText(error)))
+    })
     let isReady: (is: boolean) => void = () => {}
     this.ready = new Promise((resolve) => (isReady = resolve))
     const over = (): void => {

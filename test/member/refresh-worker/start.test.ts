@@ -12,6 +12,7 @@ test("a refresh worker's environment has what certificates, the keychain and git
     SSH_AUTH_SOCK: "/run/agent",
     GIT_SSH_COMMAND: "sshpass -p secret ssh",
     API_TOKEN: "secret",
+    LD_LIBRARY_PATH: "/snap/app/lib",
     LD_PRELOAD: "./x.so",
     NODE_OPTIONS: "--require ./spy.cjs --use-system-ca --inspect",
     SSL_CERT_FILE: "/etc/ours.pem",
@@ -27,6 +28,7 @@ test("a refresh worker's environment has what certificates, the keychain and git
   expect(cache).toMatch(/node_modules.\.cache/)
   expect(passed).toEqual({
     PATH: "/nowhere",
+    LD_LIBRARY_PATH: "/snap/app/lib",
     SSH_AUTH_SOCK: "/run/agent",
     SSL_CERT_FILE: "/etc/ours.pem",
     DBUS_SESSION_BUS_ADDRESS: "unix:path=/run/user/1/bus",

@@ -92,7 +92,7 @@ async function startWarmRefreshWorker(
     idleMs,
     committer: [],
   }
-  const started = RefreshWorkerProcess.start([PROGRAM], warm)!
+  const started = RefreshWorkerProcess.start([PROGRAM], warm)
   onTestFinished(() => started.abandon())
   expect(await started.ready).toBe(true)
   return started
@@ -154,7 +154,7 @@ test("a refresh worker does not recreate a profile that was deleted", async () =
 
   const started = RefreshWorkerProcess.start([PROGRAM], warm)
 
-  expect(await started?.ready).toBe(false)
+  expect(await started.ready).toBe(false)
   expect(existsSync(at.path)).toBe(false)
 })
 
@@ -175,7 +175,7 @@ test(
 
     expect(started.isOver).toBe(false)
     expect(server.posts).toBe(2)
-    expect(await started.exited).toBe(true)
+    expect(await started.exited).toMatch(/^exit code/)
     expect(await started.send(orderTo(server))).toBeNull()
   },
 )
@@ -455,6 +455,11 @@ test("a primary process without a working refresh worker program sends the reque
   expect(missing.kind).toBe("inline")
   expect(await missing.send(KEY, orderTo(server).request)).toMatchObject({ type: "answered" })
 
+  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  onTestFinished(() => warned.mockRestore())
+  const waiting = courier(newProfile(), join(at.path, "deleted.js"))
+  waiting.standBy()
+  await expect.poll(() => waiting.kind).toBe("inline")
   const broken = courier(at, "/dev/null")
   expect(broken.kind).toBe("process")
   const next = { ...KEY, lock: KEY.lock + 1 }
@@ -467,6 +472,9 @@ test("a primary process without a working refresh worker program sends the reque
   onTestFinished(() => later.mockRestore())
   expect(broken.kind).toBe("inline")
   expect(server.posts).toBe(2)
+  expect(warned.mock.calls).toEqual([
+    [expect.stringContaining("failed to start (exit code 1)"), { code: "QUORATE_PACKAGING" }],
+  ])
 })
 
 // A primary process that sends requests itself loses the response if it is killed. So one refresh

@@ -180,7 +180,7 @@ test(
     expect(
       names.filter(
         (name) =>
-          !/^(?:HOME|PATH|SSH_AUTH_SOCK|NODE_COMPILE_CACHE|QUORATE_REFRESHES_PER_MINUTE|XDG_RUNTIME_DIR|.*_CERTS?(?:_\w+)?|TMPDIR)$/.test(
+          !/^(?:HOME|PATH|\w*LD_\w+_PATH|NIX_LD|SSH_AUTH_SOCK|NODE_COMPILE_CACHE|QUORATE_REFRESHES_PER_MINUTE|XDG_RUNTIME_DIR|.*_CERTS?(?:_\w+)?|TMPDIR)$/.test(
             name,
           ),
       ),

@@ -25,7 +25,7 @@ import {
   isElectron,
   siblingProgramArgument,
 } from "../child-program.ts"
-import { pickVariables } from "../child-environment.ts"
+import { LOADER_VARIABLES, pickVariables } from "../child-environment.ts"
 
 /** What the program answers, with exit code 1, if the keychain doesn't have the key. */
 export const NOT_FOUND = "credentials not found in native keychain"
@@ -228,7 +228,7 @@ function environment(helper: string | null): Readonly<Record<string, string>> {
   const path = isWindows() ? env["PATH"] : [dirname(process.execPath), ...PATHS].join(delimiter)
   return {
     HOME: homeDirectory() ?? "/",
-    ...pickVariables(env, PASSED),
+    ...pickVariables(env, helper === null ? [...PASSED, ...LOADER_VARIABLES] : PASSED),
     ...(bus === null ? {} : { DBUS_SESSION_BUS_ADDRESS: bus }),
     ...(helper === null || path === undefined ? {} : { PATH: path }),
     // Our own program runs in Electron's executable, which has to work as Node.
