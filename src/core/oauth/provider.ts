@@ -46,9 +46,22 @@ export function differingIdentity(
   one: ClientIdentity,
   other: ClientIdentity,
 ): keyof ClientIdentity | null {
-  if (one.issuer !== null && other.issuer !== null && one.issuer !== other.issuer) return "issuer"
-  if (one.tokenEndpoint !== other.tokenEndpoint) return "tokenEndpoint"
+  if (one.issuer !== null && other.issuer !== null && !isOneIssuer(one.issuer, other.issuer))
+    return "issuer"
+  if (!isOneUrl(one.tokenEndpoint, other.tokenEndpoint)) return "tokenEndpoint"
   return one.clientId === other.clientId ? null : "clientId"
+}
+
+/** Ignores what doesn't change the address, such as the case of the host, or a default port. */
+function isOneUrl(one: string | null, other: string | null): boolean {
+  if (one === other || one === null || other === null) return one === other
+  return (URL.parse(one)?.href ?? one) === (URL.parse(other)?.href ?? other)
+}
+
+/** An issuer has its metadata at the same addresses with and without a final slash. */
+function isOneIssuer(one: string, other: string): boolean {
+  const bare = (url: string): string => (URL.parse(url)?.href ?? url).replace(/\/$/, "")
+  return one === other || bare(one) === bare(other)
 }
 
 export function isSameClient(one: ClientIdentity, other: ClientIdentity): boolean {
@@ -71,6 +84,34 @@ export function findProvider(
   client: ClientIdentity,
 ): KnownProvider | undefined {
   return providers.findLast(({ settings }) => isSameClient(settings, client))
+}
+
+/**
+ * Returns the provider with its addresses spelled as in the known settings of the same client,
+ * because the log, and releases up to 0.10.0, compare them letter by letter.
+ */
+export function inKnownSpelling(
+  provider: KnownProvider,
+  known: readonly (KnownProvider | null)[],
+): KnownProvider {
+  const { settings } = provider
+  const saved =
+    findProvider(
+      known.filter((one) => one !== null),
+      settings,
+    )?.settings ?? settings
+  const issuer = settings.issuer && (saved.issuer ?? settings.issuer)
+  return { ...provider, settings: { ...settings, issuer, tokenEndpoint: saved.tokenEndpoint } }
+}
+
+/** True if both are the same client, with the same secret, headers and encoding. */
+export function hasSameCredentials(one: KnownProvider, other: KnownProvider): boolean {
+  const isSameFormat = JSON.stringify(one.format) === JSON.stringify(other.format)
+  return (
+    isSameFormat &&
+    one.clientSecret === other.clientSecret &&
+    isSameClient(one.settings, other.settings)
+  )
 }
 
 /**

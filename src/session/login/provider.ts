@@ -3,7 +3,7 @@
  * that the cluster has agreed on, or what is known of the server.
  */
 
-import { usageError, type QuorateError } from "../../core/base/errors.ts"
+import { quote, usageError, type QuorateError } from "../../core/base/errors.ts"
 import { clientNotConfiguredError } from "../../core/status/permissions.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type {
@@ -31,10 +31,13 @@ export function providerMismatch(
   known: ClientIdentity,
   wanted: ClientIdentity,
 ): QuorateError {
+  const saved = Object.entries(identityOf(known)).flatMap(([name, value]) =>
+    value === null ? [] : [`${name} ${quote(value, 256)}`],
+  )
   return usageError(
     "PROVIDER_MISMATCH",
-    `${what} was set up with another ${differingIdentity(known, wanted) ?? "provider"}`,
-    "to move to the new one, name the earlier server and client in the option `provider.replaces` of `openSession`. Otherwise use the same ones, or another `profile`",
+    `${what} was set up with another ${differingIdentity(known, wanted) ?? "provider"}: it has ${saved.join(", ")}`,
+    "to move to the new one, name exactly these in the option `provider.replaces` of `openSession`. Otherwise use the same ones, or another `profile`",
   )
 }
 

@@ -14,7 +14,7 @@ import { hostName } from "../../io/machine/system-names.ts"
 import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
-import { isSameClient, withProvider } from "../../core/oauth/provider.ts"
+import { inKnownSpelling, isSameClient, withProvider } from "../../core/oauth/provider.ts"
 import { sqliteStorage, sqliteView } from "../../io/storage/sqlite.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
 import { LISTEN_OF_0_1_0 } from "../compat/first-release.ts"
@@ -69,9 +69,13 @@ export function openProfile(
     kept === null
       ? newRecord(wanted)
       : recordWithNewSettings(kept, wanted, directory.path, hasListened)
+  const { applications = [], provider } = base
   const record =
     wanted.isApplication === true && wanted.provider !== null
-      ? withApplications(base, withProvider(base.applications ?? [], wanted.provider))
+      ? withApplications(
+          base,
+          withProvider(applications, inKnownSpelling(wanted.provider, [provider, ...applications])),
+        )
       : base
   const identity = loadOrCreateIdentity(storage, sealed)
   if (!isDeepStrictEqual(record, kept)) {

@@ -23,6 +23,10 @@ const CLIENT = {
 test.each([
   [{ issuer: null }, null],
   [{ issuer: "https://b.example" }, "issuer"],
+  [{ issuer: "HTTPS://A.example:443/", tokenEndpoint: "https://A.example/token" }, null],
+  [{ issuer: "https://a.example/tenant" }, "issuer"],
+  [{ issuer: "https://a.example:8443" }, "issuer"],
+  [{ tokenEndpoint: "https://a.example/token/" }, "tokenEndpoint"],
   [{ tokenEndpoint: null }, "tokenEndpoint"],
   [{ issuer: null, tokenEndpoint: "https://a.example/v2/token" }, "tokenEndpoint"],
   [{ clientId: "next" }, "clientId"],

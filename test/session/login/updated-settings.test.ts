@@ -42,6 +42,20 @@ test("the login works under each changed setting and after the rollback, and the
   expect(await agreed()).toEqual(before)
 })
 
+test("another spelling of the issuer keeps the login, and a mismatch shows the saved one", async () => {
+  const [as, desk] = [await namedServer("a"), new Computer()]
+  const v1 = { issuer: as.issuer, clientId: "app" }
+  const v2 = { ...v1, issuer: `${as.issuer.toUpperCase()}/` }
+  await (await desk.start(v1)).login(as.mint())
+
+  expect(await refreshed(await desk.start(v2))).toBe("of-a-at2")
+  await expect(desk.start({ ...v1, clientId: "next" })).rejects.toThrow(
+    `issuer "${as.issuer}", clientId "app"`,
+  )
+  const moved = await desk.start({ ...v1, clientId: "next", replaces: v2 })
+  await expect.poll(() => moved.status().cause).toBe("provider_replaced")
+})
+
 test("the status names an added scope until a login has requested it, even if the user declines it", async () => {
   const { as, desk, session: old, v1 } = await loggedIn()
   const v2 = { ...v1, scope: "write read mail" }

@@ -53,7 +53,8 @@ export interface ProviderOptions {
    * The scopes to request, separated by spaces. The status names those that the current login
    * didn't request, as `missingScope`.
    *
-   * @defaultValue the server's default
+   * @defaultValue `offline_access`, with `openid`, if the server's metadata lists them. Otherwise
+   * its only scope, what quorate knows about the server, or the server's default
    */
   readonly scope?: string | undefined
   /**
@@ -96,7 +97,7 @@ export type ReplayPolicyText =
   | "idempotent"
   | (string & {})
 
-/** A server and a client, exactly as an earlier version of the application named them. */
+/** A server and a client, as an earlier version of the application named them. */
 type ReplacedProvider = Pick<ProviderOptions, "issuer" | "tokenEndpoint" | "clientId">
 
 /** The options that can be changed for the whole cluster. Each device has its own endpoints. */
@@ -141,7 +142,7 @@ const scope = z
   .max(16_384)
   .regex(
     /^[\x21\x23-\x5b\x5d-\x7e]+(?: [\x21\x23-\x5b\x5d-\x7e]+)*$/,
-    "must be words of printable ASCII separated by single spaces; omit it for the server's default",
+    "must be words of printable ASCII separated by single spaces; omit it for the default",
   )
 
 const replayPolicy = z.string().superRefine((text, context) => {
