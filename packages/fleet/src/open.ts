@@ -81,7 +81,10 @@ export async function sessionOf(
     await release()
     throw error
   }
-  const canRecoverFrom = provider === null ? undefined : offerSecret(coordinator, provider)
+  const canRecoverFrom =
+    provider === null
+      ? undefined
+      : offerSecret(coordinator, provider, { clock: systemClock, first: provider.settings })
   return new ClusterSession({
     coordinator,
     clock: systemClock,

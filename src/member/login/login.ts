@@ -26,6 +26,7 @@ import { supportsIdempotencySecret } from "../compat/idempotency-secret.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import { type AccessBox, trimTokensToFit, newFacts } from "../state/access-box.ts"
 import { encryptTokenPair, clientSecretEncryptionContext } from "../state/encrypted-tokens.ts"
+import { SecretOffers } from "./secret-offers.ts"
 import { lineagesToRemember, isKnownLogin, knownLineages } from "../state/known-login.ts"
 import { serializeRefreshSecret } from "../state/refresh-secret.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -56,6 +57,7 @@ export class LoginCommands {
   readonly #options: LoginCommandsOptions
   readonly #stateMachine: StateMachine
   readonly #proposals: Proposals
+  readonly #offers = new SecretOffers()
   /** How often this member's user has asked for a logout in this run. */
   #logoutRequests = 0
 
@@ -67,6 +69,14 @@ export class LoginCommands {
 
   provider(): ProviderSettings | null {
     return this.#stateMachine.state.provider?.settings ?? null
+  }
+
+  /** True if an application's credentials should replace those in the log. */
+  acceptsOffer({ clientAuthentication }: ProviderSettings, clientSecret: string | null): boolean {
+    const { secrets, state } = this.#stateMachine
+    const current = JSON.stringify([this.provider()?.clientAuthentication, secrets.clientSecret()])
+    const offered = JSON.stringify([clientAuthentication, clientSecret])
+    return this.#offers.accepts(state, current, offered)
   }
 
   async configure(given: ProviderSettings, clientSecret: string | null): Promise<void> {

@@ -60,6 +60,7 @@ export class RefreshSender {
   readonly #resultBuilder: ResultBuilder
   #prepared: {
     readonly of: TokenPair
+    readonly endpoint: TokenEndpoint
     readonly target: TokenTarget | null
     readonly request: Promise<RefreshRequest>
   } | null = null
@@ -129,7 +130,7 @@ export class RefreshSender {
     const endpoint = this.#options.endpoint()
     if (endpoint === null || this.#preparedFor(pair, target) !== null) return
     const request = this.#prepare(endpoint, pair, target)
-    this.#prepared = { of: pair, target, request }
+    this.#prepared = { of: pair, endpoint, target, request }
     // `send` awaits the same promise, and reports the failure.
     request.catch(() => (this.#prepared = null))
   }
@@ -206,7 +207,7 @@ export class RefreshSender {
   #preparedFor(pair: TokenPair, target: TokenTarget | null): Promise<RefreshRequest> | null {
     const prepared = this.#prepared
     const isIt = prepared?.of === pair && isSameTarget(prepared.target, target)
-    return isIt ? prepared.request : null
+    return isIt && prepared.endpoint === this.#options.endpoint() ? prepared.request : null
   }
 
   async #prepare(
@@ -246,7 +247,7 @@ export class RefreshSender {
     const target = targets.ofLock(lock.number) ?? null
     const confirmation = this.#commitOf?.(lock) ?? null
     this.#commitOf = null
-    return sendIfAllowed(this.#options.gate, {
+    const result = await sendIfAllowed<AttemptResult>(this.#options.gate, {
       ...permission,
       confirmation,
       endpoint,
@@ -269,6 +270,10 @@ export class RefreshSender {
       },
       refuse: (refusal, history) => this.#refused(lock, pair, refusal, history),
     })
+    // The server has rejected settings that were replaced meanwhile, so the new ones needn't wait.
+    return rejectsSettings(result) && endpoint !== this.#options.endpoint()
+      ? this.#resultBuilder.report(lock, { type: "unspent", cause: "transient" })
+      : result
   }
 
   #refused(
@@ -434,4 +439,12 @@ export class RefreshSender {
       return entry
     return { ...entry, report: { ...entry.report, cause: "courier_died" } }
   }
+}
+
+/** True if the refresh token is unused, and the server hasn't asked for a delay. */
+function rejectsSettings(result: AttemptResult): boolean {
+  if (result === "busy" || result.type !== "report") return false
+  const { report } = result
+  if (report.type !== "retry-later") return report.type === "misconfigured"
+  return report.refusals !== undefined && report.askedMs === undefined
 }

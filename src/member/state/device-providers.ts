@@ -22,6 +22,8 @@ export interface ProviderStore {
   readonly saved: readonly KnownProvider[]
   /** Returns other settings whose replay policy was named on this device, as with the CLI. */
   readonly chosen?: () => ProviderSettings | null
+  /** True if an update has changed these credentials on this device. */
+  readonly isSuperseded?: (provider: KnownProvider) => boolean
   /** @throws QuorateError kind `store`. */
   save(providers: readonly KnownProvider[]): void
 }
@@ -65,9 +67,17 @@ export class DeviceProviders {
     return this.#inUse.every(({ settings }) => isSameClient(settings, client))
   }
 
-  /** Another process of the profile uses this provider. @throws QuorateError kind `store`. */
-  add(provider: KnownProvider): void {
-    this.#keep(provider, combined(this.find(provider.settings), provider))
+  /**
+   * Another process of the profile uses this provider. An old version that starts beside the update
+   * doesn't bring its credentials back.
+   *
+   * @throws QuorateError kind `store`.
+   */
+  add(given: KnownProvider, isChosen = false): void {
+    const inUse = this.find(given.settings)
+    const isOld = !isChosen && inUse !== undefined && this.#store?.isSuperseded?.(given) === true
+    const provider = isOld ? withCredentialsOf(inUse, given) : given
+    this.#keep(provider, combined(inUse, provider))
   }
 
   /** The user has chosen another replay policy on this device. @throws as {@link add} does. */
@@ -83,6 +93,19 @@ export class DeviceProviders {
     const saved = withProvider(this.#saved, toSave)
     if (!isDeepStrictEqual(saved, this.#saved)) this.#store?.save(saved)
     this.#saved = saved
+  }
+}
+
+function withCredentialsOf(
+  { clientSecret, format, settings: { clientAuthentication } }: KnownProvider,
+  provider: KnownProvider,
+): KnownProvider {
+  const { format: _, settings, ...rest } = provider
+  return {
+    ...rest,
+    clientSecret,
+    ...(format && { format }),
+    settings: { ...settings, clientAuthentication },
   }
 }
 

@@ -215,7 +215,7 @@ export class SessionProvider {
     const named = change.replayPolicy === undefined ? {} : { namesPolicy: true }
     if (!isMoved) await coordinator.run("configure", { settings, clientSecret, ...named })
     else if (isSameClient(client, settings))
-      await coordinator.run("introduce", { provider: changed })
+      await coordinator.run("introduce", { provider: changed, isChosen: true })
     else throw providerMismatch("the login", client, settings)
     if (this.#application !== undefined) this.#application = changed
   }

@@ -43,6 +43,7 @@ import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
 import { callListener } from "../call-listener.ts"
 import { discovery } from "../devices/discovery.ts"
+import { isSuperseded } from "../profile/app-versions.ts"
 import { blobText } from "../profile/blob-text.ts"
 import { keepTokenCache } from "../profile/cached-token.ts"
 import { type FirstLog, establishFirstLog } from "../profile/first-log.ts"
@@ -190,6 +191,7 @@ function aboutProvider(
   return {
     providers: {
       chosen: () => chosen,
+      isSuperseded: (provider) => isSuperseded(readRecord(storage, atRest) ?? record, provider),
       saved: record.applications ?? [],
       save: (applications) => saveApplications(storage, atRest, applications),
     },

@@ -1,55 +1,153 @@
 /**
- * Decides which client secret to use if an application and the cluster have different ones. The
- * cluster's secret is used until the server rejects the client. Then the application's secret
- * replaces it. So after the secret was changed at the provider, it is enough to update one
- * application, and an application with the old secret can't put it back.
+ * Offers an application's client secret to the cluster. The cluster's secret is used until the
+ * server rejects it. So after the secret was changed at the provider, it is enough to update one
+ * application. The member decides whether it takes the offer (`member/login/secret-offers.ts`).
  */
 
 import { kindOfCode } from "../../core/oauth/servers/refusals.ts"
 import { isSameClient, type KnownProvider } from "../../core/oauth/provider.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
+import { reasonOf } from "../../core/status/advice.ts"
+import { permanentFailureOf } from "../../core/status/fail-fast.ts"
+import { maySendReplacedSecret } from "../compat/replaced-secret.ts"
+import type { SecretAge } from "../profile/app-versions.ts"
+
+/** Releases up to 0.10.0 take every offer, so two wrong secrets could alternate forever. */
+const OFFERS_MAX = 10
+const OFFERS_WINDOW_MS = 600_000
+/** A shorter wait is for an election or a proposal, and is not the backoff after a rejection. */
+const DUE_MS = 15_000
+
+interface OfferOptions {
+  readonly clock: Clock
+  /** The settings before the application's update. A joined profile may have none. */
+  readonly first: ProviderSettings | null
+  /** Both are absent in a fleet, whose processes know nothing of earlier versions. */
+  readonly ageAtStart?: SecretAge
+  readonly age?: () => SecretAge
+}
 
 /**
- * Offers the application's secret to the cluster once per session. If both secrets are wrong, two
- * applications would otherwise replace each other's secret forever.
+ * Makes one offer for each rejection. A secret that an update has replaced is offered only once,
+ * in case the update was rolled back.
  *
- * @param first the settings before the application's update. A joined profile may have none.
  * @returns a function that tells whether the secret may still resolve a rejection with this cause.
  *   If so, callers keep waiting.
  */
 export function offerSecret(
-  coordinator: Pick<Coordinator, "provider" | "run" | "status" | "subscribe" | "token">,
-  { clientSecret, settings }: KnownProvider,
-  first: ProviderSettings | null = settings,
+  coordinator: Coordinator,
+  own: KnownProvider,
+  options: OfferOptions,
 ): (cause: string) => boolean {
-  const { clientAuthentication: method } = settings
-  const isNewMethod = method !== first?.clientAuthentication
+  const hadSecret = (options.first?.clientAuthentication ?? "none") !== "none"
   // Only an application that once had a secret can know that the client needs none any more.
-  if (clientSecret === null && (first === null || !isNewMethod)) return () => false
-  // The secret in the log goes to the server that the log names.
-  const mayHelp = (cause: string | null): boolean =>
-    kindOfCode(cause ?? "") === "client" &&
-    coordinator.token()?.client === undefined &&
-    isSameClient(coordinator.provider() ?? settings, settings)
-  let isOver = false
-  let isOffered = false
-  let stop = (): void => {}
-  const look = (): void => {
-    if (isOffered || !mayHelp(coordinator.status().cause)) return
-    isOffered = true
-    stop()
-    const end = (): void => void (isOver = true)
+  if (own.clientSecret === null && !hadSecret) return () => false
+  const offer = new SecretOffer(coordinator, own, options)
+  return (cause) => offer.mayResolve(cause)
+}
+
+class SecretOffer {
+  readonly #coordinator: Coordinator
+  readonly #own: KnownProvider
+  readonly #options: OfferOptions
+  /** `answered` lasts as long as the rejection for which the offer was made. */
+  #phase: "open" | "offering" | "answered" = "open"
+  #offeredAtMs: readonly number[] = []
+  #hadQuorum = false
+  readonly #isNew: boolean
+  #hasForced = false
+
+  constructor(coordinator: Coordinator, own: KnownProvider, options: OfferOptions) {
+    this.#coordinator = coordinator
+    this.#own = own
+    this.#options = options
+    this.#isNew = options.ageAtStart === "new"
+    coordinator.subscribe((event) => {
+      if (event.type === "attempt") this.#reopen()
+      else if (event.type === "status" && this.#mayHelp(event.status.cause)) this.#lookSoon()
+    })
+    // A further rejection with the same cause has no event.
+    coordinator.watchStatus(() => {
+      if (this.#offeredAtMs.length > 0) this.#lookSoon()
+    })
+    this.#look()
+  }
+
+  mayResolve(cause: string): boolean {
+    this.#lookSoon()
+    return this.#phase !== "answered" && this.#mayHelp(cause)
+  }
+
+  #mayHelp(cause: string | null): boolean {
+    if (cause === null) return false
+    // Not every server says that it is the secret which it rejects.
+    const isUnclear =
+      permanentFailureOf(cause) === "refused" || reasonOf("connecting", cause) === "unclear_refusal"
+    if (kindOfCode(cause) !== "client" && !(this.#isNew && isUnclear)) return false
+    // The secret in the log goes to the server that the log names.
+    const clients = [this.#coordinator.provider(), this.#coordinator.token()?.client]
+    return clients.every((client) => client == null || isSameClient(client, this.#own.settings))
+  }
+
+  #reopen(): void {
+    if (this.#phase === "answered") this.#phase = "open"
+  }
+
+  /** The status keeps the cause of a rejection while the next attempt is due or under way. */
+  #isRejected(): boolean {
+    const { cause, holder, inDoubtSince, nextAttemptAt } = this.#coordinator.status()
+    const isLate = (nextAttemptAt ?? 0) > this.#options.clock.wallMs() + DUE_MS
+    const isHeld = holder === null && (isLate || this.#offeredAtMs.length === 0)
+    return (isHeld || inDoubtSince !== null) && this.#mayHelp(cause)
+  }
+
+  /** The member may be applying several entries, of which a later one corrects the settings. */
+  #lookSoon(): void {
+    queueMicrotask(() => this.#look())
+  }
+
+  #look(): void {
+    const [{ quorum }, isRejected] = [this.#coordinator.status(), this.#isRejected()]
+    if (!isRejected || (quorum && !this.#hadQuorum)) this.#reopen()
+    this.#hadQuorum = quorum
+    if (!isRejected || this.#phase !== "open") return
+    this.#phase = "offering"
+    const end = (): void => {
+      this.#phase = "answered"
+      this.#look()
+    }
     // This fails without a quorum, or on a device that may not change settings. Then the status
     // keeps showing the problem.
-    const agreed = coordinator.provider() ?? settings
-    const keepsMethod = !isNewMethod && agreed.clientAuthentication !== "none"
-    const offered = keepsMethod ? agreed : { ...agreed, clientAuthentication: method }
-    coordinator.run("configure", { settings: offered, clientSecret }).then(end, end)
+    this.#offer().then(end, end)
   }
-  stop = coordinator.subscribe((event) => {
-    // The member may be applying several entries, of which a later one corrects the settings.
-    if (event.type === "status" && mayHelp(event.status.cause)) queueMicrotask(look)
-  })
-  return (cause) => !isOver && mayHelp(cause)
+
+  async #offer(): Promise<void> {
+    const { age, clock } = this.#options
+    if (this.#offeredAtMs.length > 0 && age?.() === "former") return
+    const recent = this.#offeredAtMs.filter((ms) => clock.nowMs() - ms < OFFERS_WINDOW_MS)
+    if (recent.length >= OFFERS_MAX) return
+    this.#offeredAtMs = [...recent, clock.nowMs()]
+    await this.#configure()
+    const [{ cause, members }, token] = [this.#coordinator.status(), this.#coordinator.token()]
+    if (!this.#isNew || this.#hasForced || token === null || !this.#isRejected()) return
+    // New settings in the log don't end the backoff after an unclear rejection.
+    if (permanentFailureOf(cause) === "refused" && !maySendReplacedSecret(members)) return
+    this.#hasForced = true
+    const { epoch, generation } = token
+    this.#coordinator.demand({ epoch, generation, force: true, keepsToken: true })
+    // A demand has no response, but an IPC client needs the status that follows it.
+    await this.#configure()
+  }
+
+  #configure(): Promise<void> {
+    const { clientSecret, settings: own } = this.#own
+    const { clientAuthentication: method } = own
+    const agreed = this.#coordinator.provider() ?? own
+    const keepsMethod =
+      method === this.#options.first?.clientAuthentication && agreed.clientAuthentication !== "none"
+    const settings = keepsMethod ? agreed : { ...agreed, clientAuthentication: method }
+    return this.#coordinator.run("configure", { settings, clientSecret, isOffer: true })
+  }
 }

@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from "node:util"
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { isQuorateError, tryOrNull } from "../../core/base/errors.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
-import type { KnownProvider } from "../../core/oauth/provider.ts"
+import { inKnownSpelling, type KnownProvider } from "../../core/oauth/provider.ts"
 import { isCommandProcess } from "../../io/http/proxy.ts"
 import { hasNetworkFor } from "../../io/machine/interfaces.ts"
 import { systemClock } from "../../io/machine/clock.ts"
@@ -53,6 +53,7 @@ import {
   type ProfileRecord,
   readRecord,
 } from "../profile/settings.ts"
+import { earlierVersions, secretAge } from "../profile/app-versions.ts"
 import { assertKnownClient } from "../profile/known-client.ts"
 import { effectiveReplayPolicy } from "../login/replay-policy.ts"
 import { assembleSession, type StandbyStoreFactory } from "../assemble.ts"
@@ -166,7 +167,9 @@ async function open(
       application,
       hasDroppedSecret: application && beforeSecretWasDropped(record, application) !== undefined,
       applications: () => recordOf(directory, sealed).applications ?? [],
-      ...(application && { canRecoverFrom: recoveryOf(shared, application, record) }),
+      ...(application && {
+        canRecoverFrom: recoveryOf(shared, application, record, () => recordOf(directory, sealed)),
+      }),
       invite: async (given) => {
         const { openInvitation } = await loadInviteCode()
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
@@ -346,8 +349,9 @@ async function applicationOf(
   if (saved !== null) return saved
   const { parseSessionOptions } = await awaitLazyImport(import("../../io/wire/options/session.ts"))
   const { provider } = parseSessionOptions({ profile: ".", provider: options.provider })
-  if (provider !== null) await assertKnownClient(provider, record, directory, key)
-  return provider ?? undefined
+  if (provider === null) return undefined
+  await assertKnownClient(provider, record, directory, key)
+  return inKnownSpelling(provider, [record.provider, ...(record.applications ?? [])])
 }
 
 /** See `FeedParts.canRecoverFrom`. */
@@ -355,11 +359,17 @@ function recoveryOf(
   shared: Coordinator,
   application: KnownProvider,
   record: ProfileRecord,
+  currentRecord: () => ProfileRecord,
 ): (cause: string) => boolean {
   const first = beforeSecretWasDropped(record, application) ?? record.provider?.settings
   const ways = [
-    offerSecret(shared, application, first ?? null),
-    attemptWithOwnSettings(shared, application),
+    offerSecret(shared, application, {
+      clock: systemClock,
+      first: first ?? null,
+      ageAtStart: secretAge(record, application),
+      age: () => secretAge(currentRecord(), application),
+    }),
+    attemptWithOwnSettings(shared, application, earlierVersions(record, application).length > 0),
   ]
   return (cause) => ways.some((mayHelp) => mayHelp(cause))
 }

@@ -13,6 +13,7 @@ import type { ProviderSettings, ClientIdentity } from "../../core/oauth/types.ts
 import {
   CLIENTS_MAX,
   findProvider,
+  inKnownSpelling,
   isSameClient,
   type KnownProvider,
 } from "../../core/oauth/provider.ts"
@@ -24,6 +25,7 @@ import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { differingSetting, SETTING_DEFAULTS } from "../../io/wire/options/settings.ts"
+import { supersededBy } from "./app-versions.ts"
 
 /**
  * The settings from `quorate init` or the first `openSession`. They are stored encrypted because
@@ -47,6 +49,8 @@ export interface ProfileRecord {
    * newest last. Releases up to 0.9.0 keep this field, but only read `provider`.
    */
   readonly applications?: readonly KnownProvider[] | undefined
+  /** Earlier `applications` whose client secret, headers or encoding an update has changed. */
+  readonly superseded?: readonly KnownProvider[] | undefined
   /** For each client, the settings of the first application that had a client secret. */
   readonly confidential?: readonly ProviderSettings[] | undefined
 }
@@ -233,7 +237,13 @@ export function withApplications(
     .filter((one) => one.clientSecret !== null && !confidentialSettings(record, one.settings))
     .map(({ settings }) => settings)
   const confidential = [...(record.confidential ?? []), ...added].slice(-CLIENTS_MAX)
-  return { ...record, applications, ...(added.length > 0 && { confidential }) }
+  const superseded = supersededBy(record, applications)
+  return {
+    ...record,
+    applications,
+    ...(superseded.length > 0 && { superseded }),
+    ...(added.length > 0 && { confidential }),
+  }
 }
 
 function confidentialSettings(
@@ -288,7 +298,7 @@ export function firstDifferingProviderField(
   // secret.
   if (wanted.clientSecret !== known.clientSecret) return "clientSecret"
   const { replayPolicy } = { ...SETTING_DEFAULTS, ...known.settings }
-  const { settings } = wanted
+  const { settings } = inKnownSpelling(wanted, [known])
   return differingSetting(
     known.settings,
     wanted.isPolicyOpen === true ? { ...settings, replayPolicy } : settings,

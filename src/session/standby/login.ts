@@ -135,7 +135,7 @@ export class StandbyLogin {
       // An ID token may bring a subject that was unknown.
       [shared, this.#running?.coordinator].map((login) => login?.token()?.idToken != null),
       // A rejected client may need the secret that the cluster got since.
-      permanentFailureOf(own?.cause ?? null),
+      permanentFailureOf(own?.cause ?? null) && [own?.cause, status.generation],
     ])
     if (basis === this.#checked) return
     this.#checked = basis
@@ -416,7 +416,9 @@ function isRestored({ cause, copied, restoredFrom }: ClusterStatus): boolean {
 function configure(standby: Coordinator, { provider }: SavedLogin): Promise<void> {
   // These aren't in any log. A primary process of an older release does without them.
   if ((provider.format ?? provider.endpoints) !== undefined)
-    standby.run("introduce", { provider: { ...provider, isPolicyOpen: true } }).catch(() => {})
+    standby
+      .run("introduce", { provider: { ...provider, isPolicyOpen: true }, isChosen: true })
+      .catch(() => {})
   return standby.run("configure", {
     settings: provider.settings,
     clientSecret: provider.clientSecret,

@@ -157,7 +157,9 @@ export class TokenWait {
   }
 
   #attempted(event: AttemptEvent): void {
-    const { failFast = false, status } = this.#options
+    const { status } = this.#options
+    // The single attempt is the one with this program's own settings.
+    const failFast = this.#options.failFast === true && !this.#canRecoverFrom(event.cause)
     const now = status()
     if (event.standby !== true && now.stage === "relogin" && !needsLoginFirst(now)) return
     // An attempt without a duration was made before this call. If the login is no longer valid,

@@ -10,6 +10,8 @@ import {
 } from "../../helpers/mocked-server.ts"
 import { directory, open } from "../profiles.ts"
 
+type Rejection = readonly [number, object, Record<string, string>?] | false
+
 export interface NamedServer extends MockedServer {
   /** Settings for this server, which don't use its metadata. */
   readonly provider: ProviderOptions
@@ -18,9 +20,7 @@ export interface NamedServer extends MockedServer {
   /** The tokens whose revocation it has confirmed. */
   readonly revoked: readonly string[]
   /** Returns a rejection in place of the usual response, or false. */
-  rejects: (
-    request: ReceivedRequest,
-  ) => readonly [number, object, Record<string, string>?] | false | Promise<false>
+  rejects: (request: ReceivedRequest) => Rejection | Promise<Rejection>
 }
 
 /**

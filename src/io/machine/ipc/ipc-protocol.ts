@@ -361,11 +361,16 @@ const COMMANDS: { readonly [C in CommandName]: CommandFormat<C> } = {
     argument: shape({
       settings: providerSettingsCheck,
       clientSecret: orNull(longText),
+      isOffer: maybe(flag),
       namesPolicy: maybe(flag),
     }),
     answer: null,
   },
-  introduce: { level: 11, argument: shape({ provider: knownProvider }), answer: null },
+  introduce: {
+    level: 11,
+    argument: shape({ provider: knownProvider, isChosen: maybe(flag) }),
+    answer: null,
+  },
   login: { level: 0, argument: shape({ login: loginTokens }), answer: "token" },
   logout: {
     level: 0,

@@ -328,6 +328,8 @@ class PrimaryServer {
     const proof = isAsked ? { proof: answerToChallenge(this.#secret, challenge) } : {}
     const problem = versionProblem(this.#greeting, greeting)
     if (problem !== null) return from.refuse(problem, proof)
+    // The new client would take an earlier attempt for one that was made with its settings.
+    this.#sendNews()
     from.welcomed = true
     from.send({ type: "welcome", ...this.#greeting, view: this.#viewForOne(), ...proof })
     if (greeting.level === 0) this.#onOldIpcClient()
