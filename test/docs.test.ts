@@ -92,8 +92,7 @@ describe("pages", () => {
 
   test("the manual names only kinds, codes, causes and options that the source has", () => {
     const names = new SourceNames()
-    // Testing describes the test tools, whose names aren't in the product.
-    const pages = PAGES.filter((path) => /^README|docs\/(?!internals\/testing)/.test(path))
+    const pages = PAGES.filter((path) => /^README|docs\//.test(path))
     const wrong =
       "kind `rejected`, `DECLINED` (rejected), `NO_LEADER`, `no_leeder`, `cluster.lan_only`"
 

@@ -38,6 +38,10 @@ const FOREIGN: ReadonlySet<string> = new Set([
   "terminationGracePeriodSeconds",
   "tokenHost",
   "CLOUDSDK_AUTH_TOKEN_HOST",
+  // The test tools.
+  "runIf",
+  "GLEWLWYD_ROOT",
+  "WINEPREFIX",
   // A file, and a table whose name is put together.
   "LICENSE",
   "quorate_records",
