@@ -82,6 +82,19 @@ describe("leave", () => {
   })
 })
 
+test("the removal of the only voter ends when its vote has moved", async () => {
+  const home = await Scenario.withDevices({ invited: ["full"] })
+  const voter = home.devices.find((one) => one.status().role === "leader")!
+  const other = home.devices.find((one) => one !== voter)!
+
+  await home.finish(sessionOf(other).removeMember(voter.member.id))
+  voter.losePower()
+  home.connect()
+  await home.runFor(2 * HOUR_MS)
+
+  expect(await outcomeOf(home.getToken(other))).toBe("success")
+})
+
 describe("a device that begins a refresh during its removal keeps its vote", () => {
   test.each(["apart", "connected"])("%s", async (how) => {
     const apart = await Apart.paired({ count: 3, optsIn: true })

@@ -6,6 +6,7 @@
  */
 
 import { QuorateError, quote } from "../../core/base/errors.ts"
+import { areNeededForQuorum } from "../../core/refresh/planner/voters.ts"
 import {
   findMemberWithSameKey,
   findMemberById,
@@ -15,6 +16,7 @@ import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
 import type { ClusterState, LogEntry, MemberId } from "../../core/refresh/types.ts"
 import type { Crypto } from "../../core/ports/crypto.ts"
 import type { Proposals } from "../raft/proposals.ts"
+import type { RaftRunner } from "../raft/runner.ts"
 import type { Voting } from "../raft/voters.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import { nextKeys } from "../state/token-keys.ts"
@@ -23,6 +25,7 @@ import { refreshUnfinishedError, lastVoterError } from "./leave.ts"
 export interface RemovalOptions {
   readonly crypto: Crypto
   readonly proposals: Proposals
+  readonly runner: RaftRunner
   readonly self: MemberId
   readonly stateMachine: StateMachine
   readonly voting: Voting
@@ -43,10 +46,11 @@ const TRIES = 5
  *   `NO_QUORUM`.
  */
 export async function remove(
-  { crypto, proposals, stateMachine, voting: { requests } }: RemovalOptions,
+  { crypto, proposals, runner, self, stateMachine, voting }: RemovalOptions,
   id: MemberId,
   holderIsGone: boolean,
 ): Promise<void> {
+  const { requests } = voting
   for (let tries = 0; tries < TRIES; tries += 1) {
     const toRemove = findMemberWithSameKey(stateMachine.state, id)
     if (toRemove === undefined) {
@@ -59,7 +63,14 @@ export async function remove(
     if (tries === 0 && hasWeightedVote) await requests.drop(toRemove.id)
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
     const verdict = await proposals.submit(entry)
-    if (hasWeightedVote) await requests.settled(toRemove.id)
+    // The user may turn the removed device off as soon as this returns.
+    const isNeeded = areNeededForQuorum(
+      runner.status.config,
+      [toRemove.id],
+      (one) => one === self || voting.staysAwake(one),
+    )
+    if (hasWeightedVote || (isNeeded && verdict.type === "applied"))
+      await requests.settled(toRemove.id)
     if (verdict.type === "applied") return
     // The member took the refresh lock while the removal was on its way.
     if (verdict.refusal === "holds-lock") throw mayRefresh(toRemove.name)
