@@ -37,11 +37,12 @@ test.for<[string, RecoverOptions, readonly string[]]>([
 ])("a recovery with the cause %s and the options %j removes %j", async ([cause, options, ids]) => {
   const removed: unknown[] = []
   const restarted = {
-    status: () => ({ ...INITIAL_CLUSTER_STATUS, leader: "desk.1" }),
+    status: () => ({ ...INITIAL_CLUSTER_STATUS, leader: "desk.1", members }),
     run: (_: string, argument: { member: string }) =>
       Promise.resolve(removed.push(argument.member)),
   } as unknown as Coordinator
-  const before = { ...INITIAL_CLUSTER_STATUS, cause, members }
+  // The log of the storage witness has a removal that this device has missed.
+  const before = { ...INITIAL_CLUSTER_STATUS, cause, members: [...members, member("removed")] }
 
   await removeAbsent(restarted, RECOVERY, before, options, new AbortController().signal)
 
