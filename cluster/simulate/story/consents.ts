@@ -1,9 +1,10 @@
 /**
  * The risks that the user has accepted. They are taken from the commands that the members get, and
- * from what each command has told the user. One that was refused covers nothing.
+ * from what each command has told the user. One that was refused or named no risk covers no reuse.
  */
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"
+import { toleratesReplay } from "../../../src/core/oauth/policy.ts"
 import type { RecoverPreview } from "../../../src/core/ports/commands.ts"
 import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import { isOlder, type MemberId, type TokenVersion } from "../../../src/core/refresh/types.ts"
@@ -40,6 +41,8 @@ export interface ConsentsOptions extends Omit<Checking, "exceptions"> {
 export class Consents {
   readonly #options: ConsentsOptions
   readonly #takeovers = new Set<Takeover>()
+  /** The takeovers that have named no risk. They only end a pause. */
+  readonly #safe: Takeover[] = []
   /** Members that the user has called gone. True once the removal has taken effect on any member. */
   readonly #removed = new Map<MemberId, boolean>()
   /** The IDs that recoveries have replaced. True if the user was told that the member is missing. */
@@ -75,7 +78,7 @@ export class Consents {
 
   /** The request may leave just before the command returns, so the consent counts from the call. */
   takesOver(at: SimulatedMember, result: Promise<TakeOverPreview>): void {
-    const { newest, world } = this.#options
+    const { newest, rules, world } = this.#options
     const { epoch, generation } = newest()
     const takeover: Takeover = {
       at,
@@ -92,7 +95,10 @@ export class Consents {
       takeover.told = told
       if (isOld) return
       takeover.upTo = newest()
-      if (told.type === "hopeless") this.#withdraw(takeover)
+      if (told.type === "risky" || (told.type === "safe" && toleratesReplay(rules.policy.type)))
+        return
+      this.#withdraw(takeover)
+      if (told.type === "safe") this.#safe.push(takeover)
     }
     result.then(heard, () => this.#withdraw(takeover))
   }
@@ -139,7 +145,8 @@ export class Consents {
 
   /** A log has a lock that this member has proposed with the user's consent. */
   lockReplaced(by: MemberId): void {
-    for (const takeover of this.#takeovers) takeover.hasReplacedLock ||= takeover.at.id === by
+    for (const takeover of [...this.#takeovers, ...this.#safe])
+      takeover.hasReplacedLock ||= takeover.at.id === by
   }
 
   /** A command ends with its process. */
@@ -176,8 +183,15 @@ export class Consents {
     return true
   }
 
-  #unused(key: TokenVersion): readonly Takeover[] {
-    return [...this.#takeovers].filter(
+  /** True if the user has asked for this request to be made at once. */
+  isHurried({ key, member }: Sent): boolean {
+    return this.#unused(key, this.#safe).some(
+      (one) => one.hasReplacedLock || this.#isAt(one, member),
+    )
+  }
+
+  #unused(key: TokenVersion, takeovers: Iterable<Takeover> = this.#takeovers): readonly Takeover[] {
+    return [...takeovers].filter(
       ({ upTo, usedBy }) => !isOlder(upTo, key) && (usedBy?.fate ?? "unspent") === "unspent",
     )
   }
