@@ -8,6 +8,7 @@ import { liveStandbyFaults } from "../availability/standby-faults.ts"
 import { BAD_DAYS } from "./bad-day.ts"
 import { liveOutage } from "./outage.ts"
 import { RARE_DAYS } from "./rare-days.ts"
+import { liveReturningHolder } from "./returning-holder.ts"
 import { liveReturningVoter } from "./returning-voter.ts"
 import type { Observer } from "./tally.ts"
 
@@ -19,6 +20,7 @@ export const SCRIPTS: Readonly<Record<string, SideStory>> = {
   ...RARE_DAYS,
   outage: liveOutage,
   returningVoter: liveReturningVoter,
+  returningHolder: liveReturningHolder,
 }
 
 const SCRIPTS_PER_SEED = 2
