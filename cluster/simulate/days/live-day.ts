@@ -12,7 +12,7 @@ export type Day = readonly string[]
 
 /** The last three are habits of the server. */
 const SETTING =
-  /^(seed \d+|three computers|no storage|fast storage|undeclared policy|one grant|revokes previous|revokes families)$/
+  /^(seed \d+|three computers|no storage|fast storage|undeclared policy|clocks count sleep|one grant|revokes previous|revokes families)$/
 
 export interface Verdict {
   /** The worst finding (`grades.ts`), with the command that repeats it. Null if there is none. */
@@ -30,6 +30,7 @@ function optionsOf(day: Day): DayOptions {
       revokesPrevious: day.includes("revokes previous"),
       revokesFamily: day.includes("revokes families"),
     },
+    countsSleep: day.includes("clocks count sleep"),
     declaresStrict: !day.includes("undeclared policy"),
     seed: Number(day.find((word) => word.startsWith("seed "))?.slice("seed ".length) ?? 1),
   }

@@ -5,7 +5,7 @@ import { advise } from "../../../src/core/status/advice.ts"
 import { whenAlone } from "../../../src/core/status/alone.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
 import type { Device } from "../availability/device.ts"
-import type { Scenario } from "../scenario/scenario.ts"
+import { HOUR_MS, MINUTE_MS, type Scenario } from "../scenario/scenario.ts"
 import { codeOf, needNewToken, needToken, works } from "./callers.ts"
 import { logIn, TAKEOVER_MS } from "./commands.ts"
 import { HOLDER_AWAY, NO_QUORUM } from "./excuses.ts"
@@ -56,7 +56,7 @@ async function retry(day: OrdinaryDay, device: Device): Promise<void> {
 
 /**
  * The user confirms the first or the last action with a warning. If the warning comes true, they
- * take what is offered next. This must end the wait.
+ * take what is offered next. This must end the wait. Then the absent devices return.
  */
 export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): Promise<void> {
   if ((await needToken(day, device)) !== null) return
@@ -78,15 +78,41 @@ export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): 
   // The warning of a login may be that it needs the quorum first.
   if (first === undefined || (first.type === "login" && excuses.includes(NO_QUORUM))) return
   day.count(`risks accepted for ${first.type}`)
+  const { holder, inDoubtSince } = device.status()
+  if (first.type === "take-over" && inDoubtSince !== null && holder !== device.member.id)
+    day.count("in-doubt locks taken over")
   await day.endWith(async () => {
     const taken: string[] = []
     for (let next: StageAction | undefined = first; next && taken.length < 3; next = offers()[0]) {
       const code = await day.home.finish(press(day, device, next)).then(() => "", codeOf)
       taken.push(`${next.type} ${code}`.trim())
-      if (await getsToken(day, device)) return null
+      if (await getsToken(day, device)) return allReturn(day, device)
     }
     return progress(`rule 8: ${device.name} still has no token after ${taken.join(" and ")}`)
   })
+}
+
+/**
+ * Each device is used where it is, and then all meet. The checkers allow a reuse only where a
+ * warning has come true. Unless the login has ended, `device` still gets tokens.
+ */
+async function allReturn(day: OrdinaryDay, device: Device): Promise<string | null> {
+  const { around, home } = day
+  day.note?.("-- all devices return")
+  await home.runFor(MINUTE_MS)
+  await around.setStorage(true)
+  for (const other of around.devices.filter((one) => one !== device)) {
+    await around.switchOn(other)
+    await home.getToken(other).catch(codeOf)
+    await home.runFor(TAKEOVER_MS)
+  }
+  for (const one of around.devices) one.place = "home"
+  // The members of a recovered cluster get new IDs, which a partition wouldn't list.
+  home.world.network.heal()
+  await home.runFor(HOUR_MS)
+  // Invariant 7 objects to a request for a login while a token works.
+  if ((await getsToken(day, device)) || device.status().stage === "relogin") return null
+  return progress(`rule 8: ${device.name} has no token after the return of the other devices`)
 }
 
 function press(
@@ -96,15 +122,19 @@ function press(
 ): Promise<unknown> {
   const { session } = device.application
   const { members = [], type } = action
+  let login: Promise<unknown> | undefined
+  const ended = async (): Promise<void> => void (await login?.catch(codeOf))
   home.userAuthorizes = () => {
     const minted = home.world.server.mint(home.nowMs)
     judge.loginRequested(device.name, minted.refreshToken)()
+    if (type === "standby-login") void home.whileCreatingStandby(device, minted.family, ended)
     return minted
   }
   switch (type) {
     case "login":
     case "standby-login":
-      return session.login({ way: "device", progress: () => {}, standby: type !== "login" })
+      login = session.login({ way: "device", progress: () => {}, standby: type !== "login" })
+      return login
     case "take-over":
       return session.takeOver()
     case "recover":

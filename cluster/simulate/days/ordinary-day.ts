@@ -37,6 +37,8 @@ export interface DayOptions {
   readonly habits: ServerHabits
   /** True if the application names the replay policy. */
   readonly declaresStrict: boolean
+  /** True if the monotonic clocks go on during a sleep. */
+  readonly countsSleep: boolean
   readonly seed: number
 }
 
@@ -94,7 +96,7 @@ export class OrdinaryDay {
   }
 
   static async begin(options: DayOptions): Promise<OrdinaryDay> {
-    const { devices, habits, hasStorage, seed, storageSpeed } = options
+    const { countsSleep, devices, habits, hasStorage, seed, storageSpeed } = options
     let day: OrdinaryDay | null = null
     let world: Scenario["world"]
     const hearing = new Hearing(() => world)
@@ -115,6 +117,7 @@ export class OrdinaryDay {
       invited: devices === 2 ? ["full"] : ["full", "full"],
       hasStorageWitness: hasStorage,
       hasCommitter: true,
+      clocks: Array.from({ length: devices }, () => ({ skewMs: 0, drift: 0, countsSleep })),
       adapt: (device, given) => provider.adapt(versions.adapt(device, given)),
       providerOf: (device) => versions.starts(device),
       seed,
@@ -231,14 +234,19 @@ export class OrdinaryDay {
   }
 
   /**
-   * Ends the day with an act whose effects the judges can't follow, such as a recovery.
+   * Ends the day with an act whose effects the judges can't follow, such as a recovery. The
+   * checkers of the invariants go on.
    *
    * @param act returns the rule that it has found broken, or null.
    */
   async endWith(act: () => Promise<string | null>): Promise<void> {
     this.#verdict = this.violation
     const wrong = await act()
-    this.#verdict = worstOf([this.#verdict, wrong && `the judge's ${wrong}`])
+    this.#verdict = worstOf([
+      this.#verdict,
+      ...this.home.violations,
+      wrong && `the judge's ${wrong}`,
+    ])
   }
 
   /** A day goes on after a finding of presentation, which could otherwise hide a worse one. */

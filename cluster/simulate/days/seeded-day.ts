@@ -25,7 +25,8 @@ export function seededDay(seed: number): Day {
   }
   const speed = random() < 0.5 ? ["fast storage"] : []
   const policy = random() < 0.7 ? ["undeclared policy"] : []
-  return [`seed ${seed}`, ...household, ...speed, ...policy, ...habits, ...steps]
+  const clocks = random() < 0.5 ? ["clocks count sleep"] : []
+  return [`seed ${seed}`, ...household, ...speed, ...policy, ...clocks, ...habits, ...steps]
 }
 
 function drawStep(random: Random, names: readonly string[]): string {

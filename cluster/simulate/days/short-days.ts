@@ -85,6 +85,12 @@ export function searchesOf(depth: number): readonly Search[] {
       `${SEVERAL_GRANTS}, two hours pass`,
       failing(["meets a 403", "meets a CDN's challenge", "meets a 429"], "m0 changes the network"),
     ),
+    ...["", "clocks count sleep, "].map((clocks) =>
+      search(
+        `${clocks}${SEVERAL_GRANTS}, m0 meets a 502`,
+        failing(["sleeps", "shuts down"], "two hours pass, m1 accepts the last risk"),
+      ),
+    ),
     search(SEVERAL_GRANTS, basic, depth),
     // The habits change few paths, so this server gets a step less. No situation shows that m0
     // leads at first, so the opposite order goes on with the other one of two mirrored days.

@@ -363,8 +363,13 @@ export class Scenario {
   async logInStandby(device: Device, changes: Partial<TokenResponse> = {}): Promise<number> {
     const { minted, tokens } = this.#authorize(changes)
     const create = (): Promise<void> => device.logInStandby(tokens)
-    await this.finish(this.#checkers.standby.whileCreating(device, minted.family, create))
+    await this.finish(this.whileCreatingStandby(device, minted.family, create))
     return minted.family
+  }
+
+  /** Tells the checkers that this grant becomes the device's standby login. */
+  whileCreatingStandby(device: Device, grant: number, create: () => Promise<void>): Promise<void> {
+    return this.#checkers.standby.whileCreating(device, grant, create)
   }
 
   #authorize(changes: Partial<TokenResponse>): { minted: Minted; tokens: TokenResponse } {

@@ -42,6 +42,8 @@ export class Hearing {
     judged: (sending, status, isKept) => this.#arrived(sending, status, isKept),
     leaves: (sending) => {
       this.#leftAtMs.set(sending, this.#world().scheduler.nowMs)
+      // The judge of the calls knows no standby login.
+      if (!this.#world().members.includes(sending.member)) return
       this.report(this.calls?.requested(nameOf(sending.member), sending.refreshToken) ?? null)
     },
     ends: (sending, end) => this.#ended(sending, end),
