@@ -13,7 +13,8 @@ import manifest from "../package.json" with { type: "json" }
 
 const USAGE = `usage: npm run search -- [--label TEXT]
 
-Runs 1,600 fresh seeds of the simulator, and then every sequence and day of up to four steps.
+Runs 1,600 fresh seeds of the simulator, every sequence and day of up to four steps, and every
+pair of remedies.
 Exits with 1 after a failure of safety or progress.
 
   --label TEXT  derive the seeds from this text (default: the package's version)`
@@ -24,7 +25,7 @@ const SEEDS = [
   "--seeds 200 --storage",
   "--seeds 200 --votes",
 ]
-const ENUMERATIONS = ["--sequences 4", "--days 4"]
+const ENUMERATIONS = ["--sequences 4", "--days 4", "--pairs 13"]
 
 /** Nobody chooses the seeds of a release, so a second run can't avoid a failure of the first. */
 function firstSeed(text: string): number {

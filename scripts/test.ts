@@ -34,6 +34,7 @@ const SIMULATIONS = [
   "--seeds 50 --votes",
   "--sequences 3",
   "--days 3",
+  "--pairs 1",
 ]
 
 const QUICK: TagFilter = { noneOf: ["long", "full", "thorough"] }

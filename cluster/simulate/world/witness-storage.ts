@@ -19,9 +19,13 @@ import type { MemberId } from "../../../src/core/refresh/types.ts"
 import { encodeAdmission } from "../../../src/io/wire/admission.ts"
 import type { WitnessImage } from "../../../src/io/wire/witness-object.ts"
 import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
+import { SavedStorage } from "../../../src/member/storage-witness/new-url.ts"
 import { writeNote } from "../../../src/member/storage-witness/note.ts"
 import { openObject, type WitnessObject } from "../../../src/member/storage-witness/object.ts"
-import { withStorageWitness } from "../../../src/member/storage-witness/storage-witness.ts"
+import {
+  type DeviceStorage,
+  withStorageWitness,
+} from "../../../src/member/storage-witness/storage-witness.ts"
 import { TODAY } from "./member-release.ts"
 import { termOf } from "./persisted.ts"
 import type { SimulatedMember } from "./watch.ts"
@@ -62,6 +66,8 @@ export class SimulatedStorage {
   wantsVote: (member: SimulatedMember) => boolean = () => false
   /** These members have the URL of another storage, with the object `elsewhere`. */
   readonly haveOtherUrl: Set<SimulatedMember> = new Set()
+  /** The applications of these members name that other storage, but the profiles have this URL. */
+  readonly getOtherUrl: Set<SimulatedMember> = new Set()
   elsewhere: StoredObject | null = null
   /** Until this time, a write that has failed may still take effect. */
   lateUntilMs = 0
@@ -95,9 +101,33 @@ export class SimulatedStorage {
     if (place === "object") this.#troubleMs.set(member, -Infinity)
     const extended = withStorageWitness(
       { ...options, release: TODAY.version },
-      this.#storageOf(member, options, place),
+      this.getOtherUrl.has(member)
+        ? this.#changing(member, options)
+        : this.#storageOf(member, options, place),
     )
     return { ...extended, transport: this.#watched(member, extended.transport) }
+  }
+
+  /** The product decides whether the member may switch to the other storage. */
+  #changing(member: SimulatedMember, options: ClusterCoordinatorOptions): DeviceStorage {
+    const saved = this.#storageOf(member, options, "object")
+    const next = this.#storageOf(member, options, "elsewhere")
+    const change = { saved, next, areSame: async () => false }
+    let previous: SavedStorage | null = null
+    return {
+      attach: (device) => void (previous = new SavedStorage(device, change, async () => {})),
+      swap: (from, bytes) => (previous ?? next).swap(from, bytes),
+      read: async () => {
+        if (previous !== null && !(await previous.mustStay())) {
+          previous = null
+          writeNote(options.storage, { isNewUrl: true })
+          this.getOtherUrl.delete(member)
+          this.haveOtherUrl.add(member)
+          this.#troubleMs.delete(member)
+        }
+        return (previous ?? next).read()
+      },
+    }
   }
 
   #storageOf(

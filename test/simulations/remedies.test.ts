@@ -1,0 +1,54 @@
+// No remedy makes things worse. `npm run test:full` tries every pair of remedies from one stale
+// state, and `npm run search` from all.
+
+import { expect, test } from "vitest"
+
+import { liveDay } from "../../cluster/simulate/days/live-day.ts"
+import { KEY_TRIALS } from "../../cluster/simulate/remedies/key-trials.ts"
+import { SCENES } from "../../cluster/simulate/remedies/scenes.ts"
+import {
+  formatTrial,
+  parseTrial,
+  runTrial,
+  trialsIn,
+} from "../../cluster/simulate/remedies/search.ts"
+import { returningHolder } from "../../cluster/simulate/story/returning-holder.ts"
+import { observerWith } from "../../cluster/simulate/story/tally.ts"
+import { seededRandom } from "../../src/core/base/random.ts"
+import { releasedMembers } from "../released/released-member.ts"
+
+test.each(KEY_TRIALS)("no rule is broken, and no warning comes true: %s", async (text) => {
+  const observer = observerWith()
+
+  expect(await runTrial(parseTrial(text), observer)).toBeNull()
+
+  const used = Object.keys(observer.exceptions)
+  expect(used.filter((name) => /^takeover,|given up|lost response/.test(name))).toEqual([])
+  // Only the takeover of a lock that is still in doubt needs the exception.
+  if (text.includes("takes over")) expect(used).toContain("takeover")
+})
+
+test("the gate's trials are part of the search, and cover every scene", () => {
+  const scenes = Object.keys(SCENES)
+
+  expect(trialsIn(scenes.length).map(formatTrial)).toEqual(expect.arrayContaining([...KEY_TRIALS]))
+  expect(new Set(KEY_TRIALS.map((text) => parseTrial(text).scene))).toEqual(new Set(scenes))
+})
+
+test.each([[[]], [["clocks count sleep"]]])("a day goes on after a takeover %j", async (clocks) => {
+  const steps = ["m0 meets a 502", "m0 sleeps", "two hours pass", "m1 accepts the last risk"]
+
+  const { counts, violation } = await liveDay([...clocks, "fast storage", ...steps])
+
+  expect([violation, counts["in-doubt locks taken over"]]).toEqual([null, 1])
+})
+
+test("a holder of 0.10.0 ends the login on its return, as the warning says", async () => {
+  const programs = (await releasedMembers()).filter(({ version }) => version === "0.10.0")
+  const observer = observerWith()
+
+  const { world } = await returningHolder(seededRandom(1), { observer, programs })
+
+  expect(world.server.counts.revoked).toBe(1)
+  expect(observer.exceptions).toHaveProperty(["takeover, old holder"])
+})
