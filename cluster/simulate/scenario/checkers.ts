@@ -68,6 +68,7 @@ export class Checkers {
       this.#of(sending.member).leaves(sending)
       this.standby.requestLeft(sending)
     },
+    arrives: (sending) => this.#of(sending.member).arrives(sending),
     judged: (sending, status) => this.#of(sending.member).judged(sending, status),
     ends: (sending, end) => this.#of(sending.member).ends(sending, end),
     recorded: (sending, end) => this.#of(sending.member).recorded(sending, end),

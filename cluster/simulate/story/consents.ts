@@ -183,11 +183,13 @@ export class Consents {
     return true
   }
 
-  /** True if the user has asked for this request to be made at once. */
-  isHurried({ key, member }: Sent): boolean {
-    return this.#unused(key, this.#safe).some(
-      (one) => one.hasReplacedLock || this.#isAt(one, member),
+  /** Uses up a takeover that has asked for this request to be made at once, if one is left. */
+  useSafeTakeover(now: Sent): boolean {
+    const takeover = this.#unused(now.key, this.#safe).find(
+      (one) => one.hasReplacedLock || this.#isAt(one, now.member),
     )
+    if (takeover !== undefined) this.#safe.splice(this.#safe.indexOf(takeover), 1)
+    return takeover !== undefined
   }
 
   #unused(key: TokenVersion, takeovers: Iterable<Takeover> = this.#takeovers): readonly Takeover[] {

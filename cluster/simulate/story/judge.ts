@@ -1,10 +1,10 @@
 /**
  * Judges a story with the default options from outside. It knows what the authorization server
  * received and sent, what the story did, and what callers got. It imports nothing, so it can't
- * share a mistake with the code that it judges. Its three rules have no exceptions:
+ * share a mistake with the code that it judges. Its three rules know no consent:
  *
  * 1. No refresh token reaches the server twice, unless the story destroyed the first response or
- *    delayed it by a minute.
+ *    delayed it by a minute. A request that got an error may arrive after its own sender's resend.
  * 2. While the grant lives and a device has its newest token, every device gets a new token once
  *    the faults stop. Two devices with a storage witness must do so before they meet.
  * 3. After a logout or a removal has reached a device with a working disk, it serves no older

@@ -152,6 +152,7 @@ export class SimulatedRequest<M = SimulatedMember> {
     const { server, scheduler, coming, watch, random } = this.#world
     const { sending } = this.#worker
     const { api, place, refreshToken } = sending
+    watch.arrives?.(sending)
     const answer = server.post(refreshToken, scheduler.nowMs, api, place)
     watch.judged(sending, answer.status, answer.isKept === true)
     if (hasFailed || !this.#open || random() < this.#world.route().replyLost) return

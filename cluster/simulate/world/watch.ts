@@ -126,6 +126,8 @@ export interface SendingWatch<M = SimulatedMember> {
   carries(sending: Sending<M>): void
   /** Called when a request has been claimed in the journal, and its first byte is sent. */
   leaves(sending: Sending<M>): void
+  /** Called just before the server handles a request. */
+  arrives?(sending: Sending<M>): void
   /**
    * Called when the server has handled a request, even if no process is waiting for the response.
    */
@@ -186,6 +188,7 @@ export function watchWithBoth(a: WorldWatch, b: WorldWatch): WorldWatch {
   return {
     carries: (sending) => (a.carries(sending), b.carries(sending)),
     leaves: (sending) => (a.leaves(sending), b.leaves(sending)),
+    arrives: (sending) => (a.arrives?.(sending), b.arrives?.(sending)),
     judged: (...about) => (a.judged(...about), b.judged(...about)),
     ends: (sending, end) => (a.ends(sending, end), b.ends(sending, end)),
     recorded: (sending, end) => (a.recorded(sending, end), b.recorded(sending, end)),
