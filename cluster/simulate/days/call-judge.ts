@@ -233,11 +233,12 @@ export class CallJudge {
     return Object.assign(call, {
       failed: (code: string) => {
         const [tookMs, late] = [this.#end(call), this.#late(call)]
-        const lacksMetadata = this.#facts.serverFailure()?.metadata !== undefined
+        const lacksMetadata =
+          code === "TIMEOUT" && this.#facts.serverFailure()?.metadata !== undefined
         const lastAttemptMs = this.#facts.attemptAtMs()
         return () => {
           this.#noteAttempt(call)
-          // The metadata is also read ahead during a backoff, so only the last read is an attempt.
+          // The metadata is also read ahead during a backoff, so the attempt may be the last read.
           if (lacksMetadata && call.attemptAtMs !== undefined) call.attemptAtMs = lastAttemptMs
           const pausedMs = isPaused
             ? (call.attemptAtMs ?? call.startMs + hangsMs) - call.startMs
