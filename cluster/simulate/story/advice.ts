@@ -107,7 +107,13 @@ async function recover(options: AdviceOptions, member: SimulatedMember): Promise
     if (type !== "possible") return
     await coordinator.run("recover", { preview: false, newLogin: true })
   }
-  world.ask(() => run().catch((error) => record.failed("recovery", error)))
+  let hasEnded = false
+  world.ask(async () => {
+    await run().catch((error) => record.failed("recovery", error))
+    hasEnded = true
+  })
+  // The preview and the command each try to reach a quorum first.
+  await world.runUntil(world.scheduler.nowMs + PATIENCE_MS, () => hasEnded)
   await world.runUntil(world.scheduler.nowMs + LOOK_MS)
   note(`the user runs recover at ${nameOf(member)}: ${type}`)
   if (type === "possible") login(member)
