@@ -11,6 +11,7 @@ export const KEY_TRIALS: readonly string[] = [
   "the laptop was offline with eager, laptop refreshes, 60000 ms, desk refreshes",
   "the laptop was off, laptop recovers, 60000 ms, laptop refreshes",
   "the laptop has no vote, laptop recovers, 60000 ms, laptop refreshes",
+  "the laptop has no vote, laptop recovers, 60000 ms, laptop becomes a witness",
   "the laptop has an uncommitted pair, laptop leaves, 60000 ms, desk refreshes",
   "a third computer has no vote, desk leaves, 60000 ms, laptop leaves",
   "a third computer has no vote, desk leaves, 0 ms, laptop leaves",

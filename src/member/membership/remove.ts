@@ -10,6 +10,7 @@ import { areNeededForQuorum } from "../../core/refresh/planner/voters.ts"
 import {
   findMemberWithSameKey,
   findMemberById,
+  incarnationOf,
   isRemovalRisky,
 } from "../../core/refresh/state/members.ts"
 import { throwIfForbiddenHere } from "../../core/status/permissions.ts"
@@ -105,12 +106,21 @@ export async function renounce({
   await proposals.until(() => findMemberById(stateMachine.state, self) !== undefined)
   for (let tries = 0; tries < TRIES; tries += 1) {
     if (findMemberById(stateMachine.state, self)?.capability === "witness") return false
+    if (isAloneSinceRecovery(stateMachine.state, self)) throw lastFullMember()
     const verdict = await proposals.submit({ type: "renounce", member: self })
     if (verdict.type === "applied") return true
     if (verdict.refusal === "last-member") throw lastFullMember()
     if (verdict.refusal === "holds-lock") throw refreshUnfinishedError(false)
   }
   throw changed("became a witness")
+}
+
+/** The members that a recovery has left out are still listed, but only a full member readmits them. */
+function isAloneSinceRecovery({ incarnation, members }: ClusterState, self: MemberId): boolean {
+  if (incarnationOf(self) !== incarnation) return false
+  return members.every(
+    ({ capability, id }) => capability !== "full" || incarnationOf(id) === incarnation,
+  )
 }
 
 function changed(what: string): QuorateError {
