@@ -39,11 +39,7 @@ async function restore({ after, areReplaced, before, login, policy, sign }: Case
   const day = drawScenario(seededRandom(1), { policy: { type: policy }, lifetimeSeconds: 600 })
   const first = day.member(0)
   const admit = async (capability: Capability) => {
-    const member = day.world.arrive()
-    await day.ask(first, async (one) =>
-      member.enter(await one.admit({ ...member.newcomer, capability })),
-    )
-    member.start()
+    const member = day.member(await day.admit(first, capability))
     await day.runFor(MINUTE_MS)
     return { capability, member }
   }
