@@ -52,15 +52,28 @@ export function differingIdentity(
   return one.clientId === other.clientId ? null : "clientId"
 }
 
-/** Ignores what doesn't change the address, such as the case of the host, or a default port. */
+/** The scheme, host and port of an address without user information, and the slash after them. */
+const ORIGIN = /^(https?):\/\/([\w.-]+|\[[\d:.a-f]+\])(?::(\d*))?(?:\/|(?=[?#])|$)/i
+
+/**
+ * Normalizes the case of the scheme and host, a default port and an empty path (RFC 3986 §6.2.3).
+ * Everything else stays as it is, so two different addresses never become equal.
+ */
+function normalized(url: string): string {
+  return url.replace(ORIGIN, (_, scheme: string, host: string, port: string | undefined) => {
+    const defaultPort = scheme.toLowerCase() === "https" ? 443 : 80
+    return `${scheme}://${host}:${port ? Number(port) : defaultPort}/`.toLowerCase()
+  })
+}
+
 function isOneUrl(one: string | null, other: string | null): boolean {
   if (one === other || one === null || other === null) return one === other
-  return (URL.parse(one)?.href ?? one) === (URL.parse(other)?.href ?? other)
+  return normalized(one) === normalized(other)
 }
 
 /** An issuer has its metadata at the same addresses with and without a final slash. */
 function isOneIssuer(one: string, other: string): boolean {
-  const bare = (url: string): string => (URL.parse(url)?.href ?? url).replace(/\/$/, "")
+  const bare = (url: string): string => normalized(url).replace(/\/$/, "")
   return one === other || bare(one) === bare(other)
 }
 

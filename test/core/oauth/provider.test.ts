@@ -110,3 +110,21 @@ test("a device remembers the newest settings of its most recent clients", () => 
 test.each([[null], ["app"], [{ ...CLIENT, issuer: 1 }]])("%j is no client", (value) => {
   expect(isClientIdentity(value)).toBe(false)
 })
+
+test.each([
+  ["http://localhost", "HTTP://LOCALHOST:80/", true],
+  ["https://a.example/tenant", "https://A.example:443/tenant/", true],
+  ["https://[fd00::a]", "https://[FD00::A]:443", true],
+  ["https://a.example?p=1", "https://a.example:/?p=1", true],
+  ["https://a.example", "http://a.example:443", false],
+  ["https://a.example", "https://a.example:80", false],
+  ["https://a.example/tenant", "https://a.example/Tenant", false],
+  ["https://a.example/tenant", "https://a.example/tenant//", false],
+  ["https://a.example?p=x", "https://a.example?p=X", false],
+  ["https://a.example/@b.example", "https://a.example:443@b.example", false],
+  ["https://user@a.example", "https://USER@a.example", false],
+])("the issuers %s and %s are the same: %s", (one, other, isSame) => {
+  const field = differingIdentity({ ...CLIENT, issuer: one }, { ...CLIENT, issuer: other })
+
+  expect(field).toBe(isSame ? null : "issuer")
+})
