@@ -5,6 +5,8 @@ import {
   CLIENTS_MAX,
   differingIdentity,
   findProvider,
+  hasSameCredentials,
+  inKnownSpelling,
   isClientIdentity,
   type KnownProvider,
   relationTo,
@@ -127,4 +129,38 @@ test.each([
   const field = differingIdentity({ ...CLIENT, issuer: one }, { ...CLIENT, issuer: other })
 
   expect(field).toBe(isSame ? null : "issuer")
+})
+
+test.each([
+  ["https://A.example/", CLIENT.issuer, CLIENT.issuer],
+  ["https://A.example/", null, "https://A.example/"],
+  [null, CLIENT.issuer, null],
+])("the issuer %s of a client that was saved with %s is used as %s", (given, saved, issuer) => {
+  const settings = settingsWith("strict")
+  const known = { clientSecret: "old", settings: { ...settings, issuer: saved } }
+  const updated = {
+    clientSecret: "new",
+    settings: { ...settings, issuer: given, tokenEndpoint: "https://A.example:443/token" },
+  }
+
+  expect(inKnownSpelling(updated, [null, known])).toEqual({
+    clientSecret: "new",
+    settings: { ...settings, issuer },
+  })
+})
+
+test("a provider at another address never takes the saved one", () => {
+  const known = providerOf("app")
+  const moved = { ...known, settings: { ...known.settings, tokenEndpoint: "https://b.example" } }
+
+  expect(inKnownSpelling(moved, [known])).toEqual(moved)
+})
+
+test.each<[string, boolean, Partial<KnownProvider>]>([
+  ["replay policy", true, { settings: settingsWith("confirm") }],
+  ["secret", false, { clientSecret: "new" }],
+  ["header", false, { format: { headers: [["x-key", "new"]] } }],
+  ["client ID", false, providerOf("next")],
+])("a provider with a new %s has the same credentials: %s", (_, isSame, change) => {
+  expect(hasSameCredentials(providerOf("app"), { ...providerOf("app"), ...change })).toBe(isSame)
 })

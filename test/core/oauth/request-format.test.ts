@@ -2,6 +2,7 @@ import { expect, test } from "vitest"
 
 import {
   formatHeaders,
+  formatsFor,
   headersProblem,
   isRequestFormat,
   isStandardFormat,
@@ -59,4 +60,21 @@ test("an update replaces only those parts of a login's format that it names", ()
   })
   expect(withFormat(null, { headers })).toEqual({ parameters: [], format: { headers } })
   expect(withFormat(undefined, undefined)).toBeNull()
+})
+
+const KEYED: RequestFormat = { headers: [["x-key", "1"]] }
+const KEYED_JSON: RequestFormat = { ...KEYED, encoding: "json" }
+
+test("a token request is never repeated in another encoding", () => {
+  expect(formatsFor("token", KEYED_JSON)).toEqual([KEYED_JSON])
+})
+
+test("discovery is tried with the provider's headers, and then without them", () => {
+  expect(formatsFor("metadata", KEYED_JSON)).toEqual([KEYED, {}])
+  expect(formatsFor("metadata")).toEqual([{}])
+})
+
+test("other requests are forms, and fall back to JSON only if the provider uses it", () => {
+  expect(formatsFor("auxiliary", KEYED_JSON)).toEqual([KEYED, KEYED_JSON])
+  expect(formatsFor("auxiliary", KEYED)).toEqual([KEYED])
 })

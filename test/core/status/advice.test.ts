@@ -206,3 +206,11 @@ test.each<[Changes, string]>([
     action: `On ${names}: Check whether this network requires you to sign in.`,
   })
 })
+
+test("a holder whose resend waits for a quorum is told to open a device before it takes over", () => {
+  const doubt = { inDoubtSince: 1, suspects: ["laptop"], takeoverAdvised: true }
+  const { steps } = advise({ ...READY, members: [], ...ALONE, ...doubt })
+
+  expect(steps[0]).toMatchObject({ type: "open", devices: ["desk"] })
+  expect(steps.at(-1)).toEqual({ type: "take-over" })
+})

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { isRevoked } from "../../../../src/core/oauth/answers/revocation.ts"
+import { exchangeRevocation, isRevoked } from "../../../../src/core/oauth/answers/revocation.ts"
 import { answered, failed } from "../exchanges.ts"
 
 test.each([
@@ -16,3 +16,32 @@ test.each([
 ])("after %s, the token counts as revoked: %s", (_, expected, exchange) => {
   expect(isRevoked(exchange)).toBe(expected)
 })
+
+const FORM = { url: "https://as.example/revoke", headers: [], body: "form" }
+const UNKNOWN_TOKEN = answered(400, { body: { error: "invalid_token" } })
+const RESET = failed("response", "ECONNRESET")
+
+test.each([
+  ["200", true, [answered(200)]],
+  ["429", false, [answered(429)]],
+  ["503", false, [answered(503)]],
+  ["no response", false, [RESET]],
+  ["415, and 200 for JSON", true, [answered(415), answered(200)]],
+  ["415 for both encodings", false, [answered(415), answered(415)]],
+  ["invalid_token, and 415 for JSON", true, [UNKNOWN_TOKEN, answered(415)]],
+  ["invalid_token, and no response for JSON", false, [UNKNOWN_TOKEN, RESET]],
+])(
+  "a revocation with a fallback that gets %s has succeeded: %s",
+  async (_, expected, responses) => {
+    const sent: string[] = []
+    const request = { ...FORM, fallback: () => Promise.resolve({ ...FORM, body: "json" }) }
+
+    const exchange = await exchangeRevocation(request, ({ body }) => {
+      sent.push(body)
+      return Promise.resolve(responses[sent.length - 1] ?? RESET)
+    })
+
+    expect(isRevoked(exchange)).toBe(expected)
+    expect(sent).toEqual(["form", "json"].slice(0, responses.length))
+  },
+)
