@@ -5,7 +5,7 @@
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
 
-import { beforeEach, expect } from "vitest"
+import { assert, beforeEach } from "vitest"
 
 beforeEach(({ onTestFinished }) => {
   const lists: unknown[] = []
@@ -13,6 +13,6 @@ beforeEach(({ onTestFinished }) => {
   subscribe("quorate:scenario", collect)
   onTestFinished(() => {
     unsubscribe("quorate:scenario", collect)
-    if (lists.length > 0) expect(lists.flat(), "broken invariants").toEqual([])
+    assert.deepEqual(lists.flat(), [], "broken invariants")
   })
 })

@@ -25,7 +25,8 @@ test.each(KEY_TRIALS)("no rule is broken, and no warning comes true: %s", async 
   const used = Object.keys(observer.exceptions)
   expect(used.filter((name) => /^takeover,|given up|lost response/.test(name))).toEqual([])
   // Only the takeover of a lock that is still in doubt needs the exception.
-  if (text.includes("takes over")) expect(used).toContain("takeover")
+  const required = text.includes("takes over") ? ["takeover"] : []
+  expect(used).toEqual(expect.arrayContaining(required))
 })
 
 test("the gate's trials are part of the search, and cover every scene", () => {

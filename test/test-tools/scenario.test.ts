@@ -45,6 +45,7 @@ test("a waived invariant stops nothing", async () => {
   expect(cluster.stages()).toEqual(["relogin invalid_grant"])
 })
 
+// oxlint-disable-next-line vitest/expect-expect -- only the check after the test may fail it
 test.fails("a test fails even if it catches the error of a broken invariant", async () => {
   const cluster = await wronglyRejected()
 
