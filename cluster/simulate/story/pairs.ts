@@ -201,8 +201,15 @@ export class Pairs {
     const requests = this.#requests.with(replayed).filter(({ fate }) => fate !== "unspent")
     // If no request has used the token, a second use of its parent has replaced it.
     const isUsed = requests.some(({ effect }) => effect === "used the token")
+    const next = this.#recorded
+      .filter(
+        ({ refreshToken, request }) =>
+          request.refreshToken === replayed && refreshToken !== replayed,
+      )
+      .flatMap(({ refreshToken }) => this.#requests.with(refreshToken))
+    const { nowMs } = world().scheduler
     const risk = (): Exception | null =>
-      isUsed ? exceptions.forRevocation(requests) : this.#riskOf(replayed)
+      isUsed ? exceptions.forRevocation(requests, next, nowMs) : this.#riskOf(replayed)
     complain(
       exceptions.unless(`a second use revoked the family of ${current}, which was recorded`, risk),
       5,

@@ -10,7 +10,9 @@ import type { SimulatedMember } from "../world/watch.ts"
 import type { Watched } from "./checking.ts"
 import { persistedOf, votersOf } from "./log-reader.ts"
 
-/** A member may rely on a failed attempt for 30 s, and an election takes some more. */
+/** The result of an attempt to reach a quorum holds for 30 s, on a clock that may be slow. */
+export const CONFIRMED_MS = 30_100
+/** Peers also have to reconnect and elect a leader, whereas each attempt calls the storage. */
 const STEADY_MS = 45_000
 /** With any other state, the storage responds but is of no use to the member. */
 const USABLE = [undefined, "ok", "pending", "unreachable"]
@@ -28,7 +30,7 @@ export class Quorums {
   }
 
   /** @param forMs for how long nothing must have stood in the way. */
-  isInReach(member: SimulatedMember, forMs: number = STEADY_MS): boolean {
+  isInReach(member: SimulatedMember, forMs?: number): boolean {
     const storage = this.storageInReach(member, forMs)
     const peers = this.#world().members.filter((one) => this.#areConnected(member, one, forMs))
     const others = storage === null ? peers : [storage, ...peers]
@@ -49,7 +51,7 @@ export class Quorums {
   }
 
   /** Returns the storage witness, if the member may read it and none of its recent calls has failed. */
-  storageInReach(member: SimulatedMember, forMs: number = STEADY_MS): SimulatedMember | null {
+  storageInReach(member: SimulatedMember, forMs: number = CONFIRMED_MS): SimulatedMember | null {
     const { replicas, scheduler, storage } = this.#world()
     const image = storage?.object?.image
     if (image === undefined || !image.readers.some(({ id }) => id === member.id)) return null
@@ -58,7 +60,11 @@ export class Quorums {
     return replicas.find(({ id }) => id === image.witness) ?? null
   }
 
-  #areConnected(member: SimulatedMember, peer: SimulatedMember, forMs: number): boolean {
+  #areConnected(
+    member: SimulatedMember,
+    peer: SimulatedMember,
+    forMs: number = STEADY_MS,
+  ): boolean {
     const { network, scheduler } = this.#world()
     const isSteady = (from: SimulatedMember, to: SimulatedMember): boolean => {
       const untilMs = scheduler.nowMs - forMs
