@@ -24,17 +24,20 @@ const OPEN_MS = 30_000
 export function tunnelThrough(proxy: URL, destination: string): Duplex {
   const [near, far] = duplexPair()
   const host = proxy.hostname.replace(/^\[(.*)\]$/, "$1")
-  const { request } = process.getBuiltinModule(
+  const { ClientRequest } = process.getBuiltinModule("node:http")
+  const { Agent } = process.getBuiltinModule(
     proxy.protocol === "https:" ? "node:https" : "node:http",
   )
-  const sent = request({
+  // VS Code replaces `request` with a function that would send this through its own proxy.
+  const sent = new ClientRequest({
+    protocol: proxy.protocol,
     method: "CONNECT",
     host,
     port: proxy.port,
     path: destination,
     setDefaultHeaders: false,
     headers: { host: destination, ...authorizationOf(proxy) },
-    agent: false,
+    agent: new Agent(),
     maxHeaderSize: HEAD_BYTES_MAX,
     // Without a name, Node would expect the destination's certificate.
     servername: "",

@@ -2,6 +2,7 @@
 // recorded if it doesn't work.
 
 import http, { createServer, type Server } from "node:http"
+import https from "node:https"
 import dns from "node:dns"
 import { once } from "node:events"
 import { type AddressInfo, connect } from "node:net"
@@ -15,6 +16,7 @@ import { reasonOf } from "../../../src/core/status/describe.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { proxyOf as ask } from "../../../src/io/http/proxy.ts"
 import { tunnelThrough } from "../../../src/io/http/tunnel.ts"
+import { directFetch } from "../../../packages/refresh-once/src/sender/direct-fetch.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { type RawServer, reply, secureServer } from "../oauth/misbehaving.ts"
 import { replaceIn, setVariables } from "../machine/imitated.ts"
@@ -270,4 +272,35 @@ test("a refresh keeps its TLS connection where an editor adds its agent to every
   })
 
   expect(exchange).toMatchObject({ failure: null, response: { status: 200 } })
+})
+
+test("no tunnel, and no request of `refreshFile`, goes through an editor's agent", async () => {
+  const server = await trustedServer()
+  const { asked, url } = await proxy(() => server.port)
+  replaceIn(http, { request: () => expect.unreachable("the editor has got the request") })
+  const endpoint = "https://127.0.0.1:1/token"
+
+  const exchange = await sendExchange(post(endpoint), { claim: () => true, proxy: url })
+  const response = await directFetch(url)(endpoint, { method: "POST", body: BODY })
+
+  expect(exchange).toMatchObject({ failure: null, response: { status: 200 } })
+  expect(await response.text()).toBe(PAIR)
+  expect(asked).toHaveLength(2)
+})
+
+test("a proxy with TLS opens a tunnel only if its certificate is trusted", async () => {
+  const { cert, key } = selfSigned()
+  const secure = https.createServer({ cert, key }).on("connect", (_, client) => {
+    client.on("error", () => {}).end("HTTP/1.1 200 OK\r\n\r\nhello")
+  })
+  await once(secure.listen(0, "127.0.0.1"), "listening")
+  const trusted = getCACertificates("default")
+  onTestFinished(() => (secure.close(), setDefaultCACertificates(trusted)))
+  const url = new URL(`https://127.0.0.1:${(secure.address() as AddressInfo).port}`)
+  const read = async () => String(await buffer(tunnelThrough(url, "as.example:443")))
+
+  await expect(read()).rejects.toMatchObject({ code: "DEPTH_ZERO_SELF_SIGNED_CERT" })
+  setDefaultCACertificates([...trusted, cert])
+
+  expect(await read()).toBe("hello")
 })

@@ -1,6 +1,9 @@
 /**
  * The HTTP client of `refreshFile`. Unlike `fetch`, it takes a proxy on Node 18, also trusts the
  * system's certificate authorities, and checks the certificate whatever the environment says.
+ *
+ * It avoids `http.request`, because VS Code replaces that with a function that adds its own agent.
+ * The token would then go over a new connection without TLS.
  */
 
 import { once } from "node:events"
@@ -40,8 +43,8 @@ export function directFetch(proxy: string | null): Fetch {
       throw Object.assign(new Error(error.message), { code, isUnsent: true })
     })
     try {
-      const { request } = await import("node:http")
-      const outgoing = request({
+      const { ClientRequest } = await import("node:http")
+      const outgoing = new ClientRequest({
         createConnection: () => socket,
         method,
         path: `${url.pathname}${url.search}`,
@@ -138,11 +141,14 @@ async function tunnel(
 ): Promise<net.Socket> {
   const { hostname, password, port: own, protocol, username } = new URL(proxy)
   const proxyHost = hostname.replace(/^\[(.*)\]$/, "$1")
-  const web = protocol === "https:" ? await import("node:https") : await import("node:http")
+  const http = await import("node:http")
+  const isSecure = protocol === "https:"
+  const { Agent } = isSecure ? await import("node:https") : http
   const login = loginOf(username, password)
   const target = `${host.includes(":") ? `[${host}]` : host}:${port}`
-  const asked = web.request({
-    agent: false,
+  const options = {
+    agent: new Agent(),
+    protocol: isSecure ? "https:" : "http:",
     host: proxyHost,
     port: own,
     // Without this, Node would expect the destination's certificate from the proxy.
@@ -157,8 +163,8 @@ async function tunnel(
       }),
     },
     signal,
-  })
-  asked.end()
+  }
+  const asked = new http.ClientRequest(options).end()
   const [{ statusCode }, socket] = (await once(asked, "connect").catch((error: unknown) => {
     throw Object.assign(new Error("the proxy can't be reached", { cause: error }), {
       code: "PROXY_UNREACHABLE",
