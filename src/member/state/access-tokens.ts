@@ -67,6 +67,7 @@ export class AccessTokens {
     const isOther =
       state.keys !== before.keys ||
       state.pair !== before.pair ||
+      (state.provider !== before.provider && state.failures > 0) ||
       state.misconfigured !== before.misconfigured ||
       state.failureDetails?.refusals !== before.failureDetails?.refusals
     if (isOther) this.#token = this.open(state.pair)

@@ -132,7 +132,7 @@ class SecretOffer {
     await this.#configure()
     const [{ cause, members }, token] = [this.#coordinator.status(), this.#coordinator.token()]
     if (!this.#isNew || this.#hasForced || token === null || !this.#isRejected()) return
-    // New settings in the log don't end the backoff after an unclear rejection.
+    // Up to 0.10.0, new settings in the log don't end the backoff after an unclear rejection.
     if (permanentFailureOf(cause) === "refused" && !maySendReplacedSecret(members)) return
     this.#hasForced = true
     const { epoch, generation } = token

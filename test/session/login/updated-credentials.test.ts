@@ -126,3 +126,54 @@ test("a rollback brings back the earlier secret if the server wants it", async (
 
   expect(await refreshed(await instead("old"))).toBe("of-a-at3")
 })
+
+test("`setProvider` ends the backoff after an unclear rejection", async () => {
+  const { old, sent } = await expired("secret", UNCLEAR)
+  await expect(old.getToken()).rejects.toThrow(/rejected/)
+
+  await old.setProvider({ clientSecret: "new" })
+
+  expect(await tokenOf(old)).toBe("of-a-at2")
+  expect(sent()).toEqual(["old", "new"])
+})
+
+test("after an unclear rejection, a new secret replaces a token that hasn't expired", async () => {
+  const { accept, beside, old, sent } = await expired("secret", UNCLEAR)
+  accept("old")
+  const rejected = await tokenOf(old)
+  accept("new")
+  await old.getToken({ rejected }).catch(() => {})
+  expect(sent()).toEqual(["old", "old"])
+
+  const updated = await beside("new")
+
+  await expect.poll(() => updated.getToken({ rejected })).toMatchObject({ accessToken: "of-a-at3" })
+  expect(sent()).toEqual(["old", "old", "new"])
+})
+
+test(
+  "a rejected standby login gets the new secret after the next shared refresh",
+  { tags: ["long"] },
+  async () => {
+    const { accept, as, beside, old } = await expired()
+    const claims = Buffer.from(JSON.stringify({ sub: "ada", exp: 4e9 })).toString("base64url")
+    const grant = () => ({ ...as.mint(), id_token: `e30.${claims}.c2ln` })
+    const sentWith = (secret: string) =>
+      as.asked
+        .filter((one) => credentialOf(one) === secret)
+        .map(({ form }) => form.get("refresh_token"))
+    accept("old")
+    await old.login(grant())
+    const tokens = grant()
+    await old.login({ standby: true, tokens })
+    await refreshed(old)
+    accept("new")
+    // A new shared login makes the standby login check that it has survived.
+    await old.login(grant())
+    await expect.poll(() => sentWith("old")).toContain(tokens.refresh_token)
+
+    await refreshed(await beside("new"))
+
+    await expect.poll(() => sentWith("new")).toContain(tokens.refresh_token)
+  },
+)

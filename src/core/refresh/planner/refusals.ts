@@ -11,6 +11,7 @@
 import { meaningOfCause } from "../../oauth/answers/http-status.ts"
 import type { CauseCode, RefusalReason } from "../../oauth/types.ts"
 import type { Failure, Refusals } from "../failure.ts"
+import { hasSettingsSinceFailure } from "../state/audit-log.ts"
 import { earliestRefreshTimes } from "../state/refresh-limit.ts"
 import { type ClusterState, expiresAtMs } from "../types.ts"
 
@@ -132,6 +133,7 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
   if (refusals === undefined || pair === null) return null
   const { isOlder, reason } = refusals
   const { force, network, nowMs, pausedUntilMs } = view
+  if (isOfReplacedSettings(state)) return isOlder ? pausedUntilMs : -Infinity
   const expiredMs = expiresAtMs(pair) + AFTER_TOKEN_END_MS
   const endMs = isRetriedBeforeExpiry(state) ? Math.min(pausedUntilMs, expiredMs) : expiredMs
   // Applications can force a refresh too, so forced attempts have a rate limit.
@@ -145,6 +147,12 @@ export function refusedUntilMs(state: ClusterState, view: RefusalView): number |
     endMs,
     pausedUntilMs + (isRetriedDaily(refusals, state.lastFailure) ? DAY_MS - HOUR_MS : 0),
   )
+}
+
+/** The state keeps such a rejection, because all releases must apply new settings alike. */
+export function isOfReplacedSettings({ auditLog, failureDetails }: ClusterState): boolean {
+  const reason = failureDetails?.refusals?.reason
+  return reason !== undefined && reason !== "early" && hasSettingsSinceFailure(auditLog)
 }
 
 /** A firewall locks no account, and nothing on this device may show that it has stopped denying. */
@@ -179,6 +187,7 @@ function isRetriedBeforeExpiry(state: ClusterState): boolean {
 export function keptAfterRefusalUntilMs(state: ClusterState): number | null {
   const { failureDetails, pair, retry } = state
   if (pair === null || failureDetails?.refusals === undefined) return null
+  if (isOfReplacedSettings(state)) return null
   return isRetriedBeforeExpiry(state) ? (retry?.notBeforeMs ?? 0) : expiresAtMs(pair)
 }
 

@@ -17,7 +17,7 @@ import { issueDateErrorMs, withCorrectedIssueDate } from "../issue-date.ts"
 import { isStorageWitness } from "../state/member-id.ts"
 import { storagePauseMs } from "../storage-retries.ts"
 import type { ClusterState, ClockReadings, MemberId, LockNumber } from "../types.ts"
-import { HOUR_MS, refusedUntilMs } from "./refusals.ts"
+import { HOUR_MS, isOfReplacedSettings, refusedUntilMs } from "./refusals.ts"
 import { attemptEndTimes } from "../state/refresh-limit.ts"
 import { type LockWithGiveUpTime, lockBlockedUntilMs, replaceableAtMs } from "./resend-rules.ts"
 import type { PlannerOptions } from "./types.ts"
@@ -146,7 +146,7 @@ export class RetryTimes {
   /** The reasons behind {@link heldUntil}. */
   holds(state: ClusterState, at: ClockReadings, force: boolean, skipsBackoff: boolean): Holds {
     const failure = Math.max(
-      skipsBackoff ? -Infinity : this.#holdUntilMs,
+      skipsBackoff || isOfReplacedSettings(state) ? -Infinity : this.#holdUntilMs,
       this.#heldByServer(withCorrectedIssueDate(state, at), at, force),
       force ? -Infinity : this.#heldByRefusedClient(state, at),
       this.#heldByTokenAge(state, at),

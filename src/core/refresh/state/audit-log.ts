@@ -174,6 +174,12 @@ export function lastFailureRow({ lines }: AuditLog): AuditRow | undefined {
   return auditRows(lines).findLast(({ what }) => FAILURES.has(what))
 }
 
+/** True if the provider's settings or its client secret have changed since the last failure. */
+export function hasSettingsSinceFailure({ lines }: AuditLog): boolean {
+  const last = auditRows(lines).findLast(({ what }) => what === "provider" || FAILURES.has(what))
+  return last?.what === "provider"
+}
+
 /** A line never changes, and the planner asks at every step. */
 const parsedLines = new WeakMap<AuditLogLine, AuditRow | null>()
 
