@@ -11,6 +11,7 @@ import { findServer } from "../../core/oauth/servers/find.ts"
 import { isJsonObject, asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"
 import type { RequestFormat } from "../../core/oauth/types.ts"
 import { checkMetadata, discover, type ServerMetadata } from "./metadata.ts"
+import type { Log } from "../../core/ports/log.ts"
 
 /**
  * Where a profile keeps the metadata, as a text. If reading or writing fails, the metadata is
@@ -39,9 +40,11 @@ const TEXT_LENGTH_MAX = 65_536
 
 export class MetadataCache {
   readonly #store: MetadataStore | undefined
+  readonly #log: Log | null | undefined
   readonly #found = new Map<string, Promise<CachedMetadata>>()
 
-  constructor({ store }: { readonly store?: MetadataStore } = {}) {
+  constructor({ log, store }: { readonly log?: Log | null; readonly store?: MetadataStore } = {}) {
+    this.#log = log
     this.#store = store
   }
 
@@ -106,7 +109,8 @@ export class MetadataCache {
       return found
     })
     this.#found.set(issuer, fetched)
-    fetched.catch(() => {
+    fetched.catch((error: unknown) => {
+      this.#log?.debug?.("cannot fetch the server's metadata", { error })
       if (before === null) this.#found.delete(issuer)
       else this.#found.set(issuer, Promise.resolve(before))
     })
@@ -119,8 +123,9 @@ export class MetadataCache {
     if (text.length > TEXT_LENGTH_MAX) return
     try {
       this.#store?.write(text)
-    } catch {
+    } catch (error) {
       // The profile was closed, or its disk is full. The next process fetches the metadata.
+      this.#log?.debug?.("cannot save the server's metadata", { error })
     }
   }
 
@@ -136,7 +141,8 @@ export class MetadataCache {
       const server = document as unknown as AuthorizationServer
       const metadata = checkMetadata(issuer, server, findServer(issuer, server))
       return { metadata, foundAtMs, movedAtMs: typeof movedAtMs === "number" ? movedAtMs : 0 }
-    } catch {
+    } catch (error) {
+      this.#log?.debug?.("cannot read the saved metadata", { error })
       return null
     }
   }

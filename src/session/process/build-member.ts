@@ -180,13 +180,14 @@ function rememberPort(
 function aboutProvider(
   { atRest, record }: Profile,
   storage: Storage,
+  log: Log | null,
 ): Pick<ClusterCoordinatorOptions, "configured" | "endpoint" | "providers"> {
   // The server's metadata is public, so it isn't encrypted.
   const store: MetadataStore = {
     read: () => blobText(storage, "metadata"),
     write: (text) => storage.writeBlob("metadata", Buffer.from(text, "utf8")),
   }
-  const metadata = new MetadataCache({ store })
+  const metadata = new MetadataCache({ log, store })
   let chosen = chosenSettings(record)
   return {
     providers: {
@@ -242,7 +243,7 @@ export function buildMember(
     random: Math.random,
     transport: network(profile, storage, genesis, options, notedPort),
     worker: buildWorker(profile, journal, refreshPolicy, options),
-    ...aboutProvider(profile, storage),
+    ...aboutProvider(profile, storage, options.log),
     crypto: nodeCrypto,
     identity,
     send: sendExchange,

@@ -113,7 +113,7 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
    * Call this when the primary process is gone. Its last token and status are used until there is a
    * new primary.
    */
-  disconnect(): void {
+  disconnect(cause: "host_lost" | "closed" = "host_lost"): void {
     const coordinator = this.#current
     if (coordinator === null || this.#closed) return
     const [token, status] = [this.token(), this.status()]
@@ -121,7 +121,7 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     this.#status = status
     this.#recoveries = Math.max(this.#recoveries, recoveryCount(status.members))
     this.#provider = coordinator.provider()
-    this.#trouble = "host_lost"
+    this.#trouble = cause
     this.#unsubscribe()
     this.#current = null
     this.emit({ type: "status", status: this.status() })
@@ -223,7 +223,7 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
 
   async close(): Promise<void> {
     if (this.#closed) return
-    this.disconnect()
+    this.disconnect("closed")
     this.#closed = true
     for (const waiter of this.#waiters) waiter.fail(sessionClosed())
     await this.#leave()
