@@ -162,3 +162,39 @@ test("an eager device whose network returns reads the storage before it sends", 
   await home.runFor(MINUTE_MS)
   expect(apart.harm).toEqual([])
 })
+
+test.for([3_000, 5_500, 11_000])("so does one whose caller has waited for %i ms", async (ms) => {
+  const apart = await expired({ fallback: "eager" })
+  const { desk, laptop, storage } = apart
+  storage.callMs = 100
+  laptop.member.offline = true
+  await apart.open(desk)
+  expect(await apart.getsToken(desk)).toBe(true)
+  apart.off(desk)
+  expect(await apart.getsToken(laptop, ms)).toBe(false)
+
+  laptop.member.offline = false
+
+  expect(await apart.getsToken(laptop)).toBe(true)
+  expect(apart.harm).toEqual([])
+})
+
+test("the failure of a read from before the network's return doesn't count", async () => {
+  const apart = await expired({ fallback: "eager" })
+  const { desk, home, laptop, storage } = apart
+  apart.off(laptop)
+  await apart.open(desk)
+  expect(await apart.getsToken(desk)).toBe(true)
+  apart.off(desk)
+  storage.callMs = 7_000
+  storage.fault = () => "request lost"
+  await apart.on(laptop)
+  laptop.application.session.getToken().catch(() => {})
+  await home.runFor(3_900)
+
+  storage.callMs = 100
+  storage.fault = () => null
+
+  expect(await apart.getsToken(laptop)).toBe(true)
+  expect(apart.harm).toEqual([])
+})

@@ -25,6 +25,7 @@ import {
   type RefreshLock,
   type MemberId,
 } from "../../core/refresh/types.ts"
+import type { CauseCode } from "../../core/oauth/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { AttemptEvent } from "../../core/ports/coordinator.ts"
 import type { Identity, Crypto } from "../../core/ports/crypto.ts"
@@ -83,7 +84,7 @@ export class EffectRunner {
   readonly #proposals = new Map<string, string>()
   #isWaitingForRefreshWorker = false
   #pausedUntilMs = -Infinity
-  #connecting: AbortController | null = null
+  readonly #connecting = new Set<AbortController>()
 
   constructor(options: EffectRunnerOptions) {
     this.#options = options
@@ -145,7 +146,7 @@ export class EffectRunner {
 
   /** An attempt to connect must not keep the process alive. */
   stop(): void {
-    this.#connecting?.abort()
+    for (const attempt of this.#connecting) attempt.abort()
   }
 
   resume(): void {
@@ -161,7 +162,11 @@ export class EffectRunner {
   #permission(hasConsent: boolean, hasLock: boolean): SendConditions {
     const { lockWatch } = this.#options
     const isAllowed = (): boolean => (hasLock ? lockWatch.maySend : lockWatch.mayStartRefresh)
-    return { hasConsent, isPaused: () => this.#isPaused || !isAllowed() }
+    return {
+      hasConsent,
+      isPaused: () => this.#isPaused || !isAllowed(),
+      tryConnection: () => this.#connect(),
+    }
   }
 
   proposalEnded(id: string, result: ProposalEnd): void {
@@ -342,15 +347,21 @@ export class EffectRunner {
 
   /** For callers and metrics, a failed connection is a failed attempt with or without the lock. */
   async #tryConnection(): Promise<void> {
-    const { sender, stateMachine } = this.#options
-    const { pair } = stateMachine.state
-    const { signal } = (this.#connecting = new AbortController())
+    const { pair } = this.#options.stateMachine.state
     const ended = pair && this.#events.attemptBegins(pair)
-    const failure = await sender.tryConnection(signal)
-    this.#connecting = null
-    if (signal.aborted) return
+    const failure = await this.#connect()
+    if (failure === TOO_LATE) return
     if (unreachableHostOf(failure) !== null) ended?.({ outcome: "unspent", cause: failure })
     this.#decide({ type: "connect-ended", failure })
+  }
+
+  /** Returns why no connection was made, or null. `TOO_LATE` if the member has stopped. */
+  async #connect(): Promise<CauseCode | null> {
+    const attempt = new AbortController()
+    this.#connecting.add(attempt)
+    const failure = await this.#options.sender.tryConnection(attempt.signal)
+    this.#connecting.delete(attempt)
+    return attempt.signal.aborted ? TOO_LATE : failure
   }
 
   async #sendOffline(pair: TokenPair, consent: boolean): Promise<void> {

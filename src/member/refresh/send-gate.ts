@@ -85,6 +85,8 @@ export interface RestoredDisk {
 export interface SendConditions {
   readonly hasConsent: boolean
   readonly isPaused: () => boolean
+  /** Returns why no request could reach the server now, or null. Sends nothing. */
+  readonly tryConnection: () => Promise<CauseCode | null>
 }
 
 export interface Attempt<Result> extends SendConditions {
@@ -142,6 +144,7 @@ export async function sendIfAllowed<Result>(
   let inquiry: PeerCheckReceipt | null = null
   let request: RefreshRequest | null = null
   let { confirmation } = attempt
+  let hasConnected = false
   for (;;) {
     // A member that has stopped may have closed its journal.
     const sends: number | null = isOver()
@@ -156,7 +159,14 @@ export async function sendIfAllowed<Result>(
     const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
     const verdict = maySend(state)
     gate.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
-    if (verdict === "ask-quorum") {
+    if (verdict === "ask-quorum" && !hasConnected && !state.isInWindow) {
+      // Otherwise the network could return between a failed confirmation and the request, and each
+      // retry during an outage of the server would cost a log entry or a read of the storage.
+      const cause = await attempt.tryConnection()
+      if (cause !== null) return attempt.refuse({ type: "unprepared", cause }, history)
+      hasConnected = true
+    } else if (verdict === "ask-quorum") {
+      hasConnected = false
       const limitMs = needsQuorum(state) ? CONFIRM_REQUIRED_MS : CONFIRM_OPTIONAL_MS
       // The rest of a grace window is kept for the peers and the request.
       confirmation = await gate.confirm(state.isInWindow ? Math.min(leftMs / 3, limitMs) : limitMs)

@@ -53,7 +53,11 @@ test.each([
     return Confirmation.ask(clock, () => Promise.resolve(true))
   }
   const sender = new RefreshSender(senderOptions(parts, {}, { confirm }))
-  const conditions = { hasConsent: false, isPaused: () => false }
+  const conditions = {
+    hasConsent: false,
+    isPaused: () => false,
+    tryConnection: () => Promise.resolve(null),
+  }
   sender.recordProposal("ours")
   uptimeMs += sleepMs
 

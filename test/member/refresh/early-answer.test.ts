@@ -41,6 +41,7 @@ test("a refresh worker's response that cannot be read fails the attempt, and doe
   const attempt = new RefreshSender(senderOptions(options, resultBuilder)).send(lock as never, {
     hasConsent: false,
     isPaused: () => false,
+    tryConnection: () => Promise.resolve(null),
   })
 
   await expect(attempt).rejects.toThrow("no key")

@@ -37,11 +37,13 @@ test("a member that is closed, removed or restored while its request is being pr
   const underLock = await new RefreshSender(sending).send(lock as never, {
     hasConsent: false,
     isPaused: () => false,
+    tryConnection: () => Promise.resolve(null),
   })
   member.isOver = false
   const alone = await new OfflineSender(sending).send(pair as never, {
     hasConsent: true,
     isPaused: () => false,
+    tryConnection: () => Promise.resolve(null),
   })
 
   expect(underLock).toEqual({ type: "unsent", cause: "too_late" })

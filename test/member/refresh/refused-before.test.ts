@@ -48,7 +48,11 @@ test("a refresh lock in doubt sends nothing more after a rejection of its token 
   }
 
   const sender = new RefreshSender(senderOptions(options, new ResultBuilder(options as never)))
-  const end = await sender.send(lock as never, { hasConsent: true, isPaused: () => false })
+  const end = await sender.send(lock as never, {
+    hasConsent: true,
+    isPaused: () => false,
+    tryConnection: () => Promise.resolve(null),
+  })
 
   expect(end).toMatchObject({ report: { type: "rejected", cause: "invalid_grant" } })
   expect(sent).toEqual([])
