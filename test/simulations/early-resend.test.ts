@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest"
 
+import { writtenLog } from "../../cluster/simulate/scenario/disk-state.ts"
 import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 import { beginDay, drawScenario } from "../../cluster/simulate/story/script.ts"
 import { observerWith } from "../../cluster/simulate/story/tally.ts"
@@ -11,6 +12,7 @@ import type { Outage } from "../../cluster/simulate/world/server.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
+import { lastIndexOf } from "../../src/core/raft/durability.ts"
 import { TokenSession } from "../../src/session/tokens/tokens.ts"
 
 const PAGE = { headers: [["content-type", "text/html"]], body: "<html>No</html>" } as const
@@ -201,4 +203,31 @@ test.for([
   const excused = observer.exceptions["early resend"]
   expect({ revoked: server.counts.revoked, excused }).toEqual(expected)
   expect(day.at(members[0]!).status().generation).toBe(2)
+})
+
+test("a resend that can't connect costs no log entries", async () => {
+  const { cluster } = await during({ status: 502 })
+  await cluster.runFor(1_000)
+  cluster.world.setRoute({ refused: 1 })
+  const lastIndex = (): number => lastIndexOf(writtenLog(cluster.member(0)))
+  const before = lastIndex()
+
+  await cluster.runFor(120_000)
+
+  expect(lastIndex()).toBe(before)
+  cluster.world.setRoute({ refused: 0 })
+  cluster.world.server.setFaults({ outage: null })
+  await cluster.until("all have the next token", () => cluster.all("1.2"), 70_000)
+})
+
+test("a takeover that is shown as safe waits until the failed request can't arrive", async () => {
+  const { cluster, times } = await during({ status: 502 }, { policy: grace(600, "same") })
+  await cluster.runFor(1_000)
+  cluster.world.server.setFaults({ outage: null })
+  await cluster.runFor(5_000)
+
+  expect(await cluster.finish(cluster.at(0).takeOver(false))).toEqual({ type: "safe" })
+  await cluster.runFor(200_000)
+
+  expect(times).toEqual(about([0, 2, 152]))
 })

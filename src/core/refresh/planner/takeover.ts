@@ -31,9 +31,14 @@ export class Takeover {
     this.#parts = parts
   }
 
-  /** True if this member may replace another member's refresh lock, once. */
-  get isWaitingForLock(): boolean {
-    return this.#waiting !== null
+  /**
+   * True if this member may take the refresh lock now, even another member's. A safe takeover waits
+   * for a late request with the previous token, which a refresh would turn into a reuse.
+   */
+  mayTakeLock({ at, state }: PlannerView): boolean {
+    if (this.#waiting === null) return false
+    if (this.#waiting.acceptsReuse) return true
+    return this.#parts.retryTimes.holds(state, at, true, true).earlierRequest <= at.now
   }
 
   get wasPreviousRejected(): boolean {
