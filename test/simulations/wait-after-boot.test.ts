@@ -4,6 +4,7 @@
 import { expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
+import { describeError } from "../../src/core/status/describe-error.ts"
 import { Apart } from "./storage-household.ts"
 
 /** The laptop meets one 502, and is switched off after `onMs`. */
@@ -65,4 +66,10 @@ test.for([
 
   expect(desk.status()).toMatchObject({ cause: "stuck", takeoverAdvised: true })
   expect(home.nowMs - startMs).toBeGreaterThan(ms - 30_000)
+  const error = await home.getToken(desk).catch((thrown: unknown) => thrown)
+  expect(error).toMatchObject({ code: "LOGIN_REQUIRED", hint: expect.stringMatching(/takeOver/) })
+  expect(describeError(structuredClone(error)).actions).toMatchObject([
+    { type: "login" },
+    { type: "take-over", warning: expect.any(String) },
+  ])
 })

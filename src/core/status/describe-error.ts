@@ -110,7 +110,8 @@ const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_
 export function describeError(error: unknown, own: OwnTexts = {}): StageDescription {
   const known = factsOf(error)
   const status = known && (statusBehind(known) ?? statusWithSameRemedy(known))
-  const offered = status === null ? [] : describeStage(status, own).actions
+  const takeoverAdvised = known?.problem === "takeover_advised"
+  const offered = status === null ? [] : describeStage({ ...status, takeoverAdvised }, own).actions
   // `retry` forces a refresh, which doesn't repeat a login that has failed.
   const isOfLogin = known?.code === "DISCOVERY_FAILED" || known?.code === "LOGIN_FAILED"
   const actions = offered.filter(({ type }) => !isOfLogin || type !== "retry")
@@ -124,6 +125,7 @@ export function describeError(error: unknown, own: OwnTexts = {}): StageDescript
     action,
     text: textOf({ ...description, action }, texts),
   })
+  if (takeoverAdvised) return advising(texts.takeover)
   if (problem === "no_vote")
     return advising(texts.precautions["stay-near"].replaceAll("{device}", texts.votingDevice))
   if (CAUSES_ON_ABSENT_DEVICE.has(statusCause)) return advising(texts.openHolder)

@@ -91,8 +91,10 @@ export function loginRequired(status: ClusterStatus): QuorateError {
   const isOfTool = cause !== null && TOOL_REASONS.has(reasonOf(status.stage, cause))
   const elsewhere = cause === "stuck" ? title : isOfTool ? action : null
   const hint = elsewhere ?? "call `login()`"
+  const mayTakeOver = status.takeoverAdvised === true
   return new QuorateError("LOGIN_REQUIRED", "login", `a login is needed (${cause ?? "unknown"})`, {
-    hint,
+    hint: mayTakeOver ? `${hint}. ${takeoverHint(null)}` : hint,
+    problem: mayTakeOver ? "takeover_advised" : undefined,
     statusCause: cause ?? undefined,
   })
 }
