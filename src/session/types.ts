@@ -242,7 +242,8 @@ export interface Session {
    * only after the user has accepted that risk. Without a quorum the risk persists afterwards: if
    * another device refreshes before it has reconnected to this one, it replays the old token.
    * After an in-doubt refresh, the server may have processed the request, the holder may have resent
-   * it unnoticed, and a holder older than 0.11.0 may resend it on its return.
+   * it unnoticed, and a holder older than 0.11.0 may resend it on its return. A holder whose first
+   * request hasn't left yet may send it before it has reconnected.
    *
    * Doesn't wait for the new token. If the authorization server is busy or unreachable, the request
    * is retried with backoff.
