@@ -6,9 +6,11 @@ import { expect, test } from "vitest"
 import { type Coverage, coverageLines, noCoverage } from "../../cluster/simulate/coverage.ts"
 import { mixedReleases } from "../../cluster/simulate/releases.ts"
 import { runSeeds } from "../../cluster/simulate/pool.ts"
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { shrink } from "../../cluster/simulate/shrink.ts"
 import { unreached } from "../../cluster/simulate/story/reach.ts"
 import { runSeed } from "../../cluster/simulate/story/story.ts"
+import { type Counts, observerWith } from "../../cluster/simulate/story/tally.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 
 const repeat = (seed: number, isMixed = false): string =>
@@ -32,16 +34,27 @@ async function simulated(
   return { coverage, broken }
 }
 
+/** Reaches the verdict `needs-lock`, which few seeds do. */
+async function loseQuorumBeforeResend(): Promise<Counts> {
+  const observer = observerWith()
+  const cluster = await Scenario.loggedIn({ observer, real: false })
+  cluster.world.server.setFaults({ outage: { status: 502 } })
+  cluster.demand(0)
+  await cluster.until("the resend is due", () => "verdict ask-quorum" in observer.reached)
+  cluster.world.network.partition([])
+  await cluster.until("it is withdrawn", () => "verdict needs-lock" in observer.reached, 30_000)
+  return observer.reached
+}
+
 test(
   "60 seeds keep every rule, and reach every verdict, entry and cause",
   { tags: "long" },
   async () => {
     const { broken, coverage } = await simulated(60, false, 101)
-    // Only about one seed in 200 reaches the verdict `needs-lock`.
-    const rare = await runSeed(8_400_043)
+    const rare = await loseQuorumBeforeResend()
 
-    expect([...broken, ...rare.violations]).toEqual([])
-    expect(unreached({ ...coverage.reached, ...rare.reached })).toEqual([])
+    expect(broken).toEqual([])
+    expect(unreached({ ...coverage.reached, ...rare })).toEqual([])
     // These stories are storms, but a user who logs in all the time would hide lost logins.
     const { logins = Infinity, stories = 0 } = coverage.judged
     expect(logins).toBeLessThan(8 * stories)
