@@ -44,6 +44,14 @@ async function refreshAlone(profile: string, url?: string, keyId?: string): Prom
   return storageWitnessWarning
 }
 
+async function move(session: Session, to: Bucket): Promise<void> {
+  await expect
+    .poll(() => session.status().members.every((one) => one.self || one.connected))
+    .toBe(true)
+  await session.removeMember(session.status().members.find(({ name }) => name === "storage")!.id)
+  await session.setWitnessStorage(to.url)
+}
+
 function copy(from: Bucket, to: Bucket): void {
   for (const [name, bytes] of from.objects) to.objects.set(name, bytes)
 }
@@ -55,11 +63,7 @@ test('the storage moves as "Ship and update" describes', async () => {
 
   const first = await open({ profile: desk, cluster: clusterAt(next.url) })
   const second = await open({ profile: laptop, cluster: clusterAt(next.url) })
-  await expect
-    .poll(() => first.status().members.every((one) => one.self || one.connected))
-    .toBe(true)
-  await first.removeMember(first.status().members.find(({ name }) => name === "storage")!.id)
-  await first.setWitnessStorage(next.url)
+  await move(first, next)
   await untilSetUp(first, second)
   await second.close()
   await first.close()
@@ -67,6 +71,21 @@ test('the storage moves as "Ship and update" describes', async () => {
   old.keyId = "deleted"
   for (const profile of [laptop, desk])
     expect(await refreshAlone(profile, next.url)).toBeUndefined()
+})
+
+test("a device follows a move, even if its first call to the new URL fails", async () => {
+  const { desk, laptop, next, old } = await paired()
+  const first = await open({ profile: desk, cluster: clusterAt(next.url) })
+  const second = await open({ profile: laptop, cluster: clusterAt(old.url) })
+  await move(first, next)
+  await untilSetUp(first)
+  const { generation } = await first.getToken({ mode: "force" })
+  await expect.poll(() => second.status().generation).toBe(generation)
+  await second.close()
+  await first.close()
+
+  next.refusals.push([403, "AccessDenied"])
+  expect(await refreshAlone(laptop, next.url)).toBeUndefined()
 })
 
 test("a copy is refused, even if a call to the saved URL fails", async () => {

@@ -77,7 +77,7 @@ export class SavedStorage implements WitnessStorage {
   readonly #device: WitnessRunnerView
   readonly #change: UrlChange
   readonly #check: () => Promise<void>
-  /** The voting witness for which the decision stands, as long as the saved URL works. */
+  /** The voting witness for which the decision stands, as long as the saved URL has it. */
   #keptFor: MemberId | null = null
 
   /** @param check rejects if the new storage is unsuitable. */
@@ -115,12 +115,16 @@ export class SavedStorage implements WitnessStorage {
     try {
       return (found = await this.#change.saved.read())
     } finally {
-      if (found === null) this.#keptFor = null
+      if (!this.#hasCurrentWitness(found)) this.#keptFor = null
     }
   }
 
   swap(from: string | null, bytes: Uint8Array): Promise<string | null> {
     return this.#change.saved.swap(from, bytes)
+  }
+
+  #hasCurrentWitness(found: ObjectVersion | null): boolean {
+    return found !== null && countsIn(found, this.#device)?.witness === this.#device.witness
   }
 
   #readNext(): Promise<ObjectVersion | null> {
@@ -129,9 +133,7 @@ export class SavedStorage implements WitnessStorage {
     return new Promise((resolve, reject) => {
       const cancel = clock.timer(clock.nowMs() + SILENT_MS, () => {
         const giveUp = (found: ObjectVersion | null): void => {
-          const isCurrent =
-            found !== null && countsIn(found, this.#device)?.witness === this.#device.witness
-          if (isCurrent) reject(new StorageError("unreachable"))
+          if (this.#hasCurrentWitness(found)) reject(new StorageError("unreachable"))
         }
         saved.read().then(giveUp, () => {})
       })
