@@ -75,6 +75,21 @@ test("the removal of a device that was stolen during its refresh", async () => {
   expect(server.isRevoked(1)).toBe(false)
 })
 
+test("a logout after this device has lost the response to its refresh", async () => {
+  const apart = await paired()
+  const { home, laptop } = apart
+  const { server } = home.world
+  await apart.open(laptop)
+  const { posts } = server.counts
+  laptop.application.session.getToken({ mode: "force" }).catch(() => {})
+  await home.runUntil(() => server.counts.posts > posts, home.nowMs + 60_000)
+  apart.off(laptop)
+  await apart.open(laptop)
+
+  expect(await apart.run(laptop, "revoke", {})).toBe(false)
+  expect(server.isRevoked(1)).toBe(false)
+})
+
 test.each([37_000, 74_000, 111_000])(
   "a revocation that is retried after an outage of %i ms spares a newer login of the same grant",
   async (outageMs) => {
@@ -86,7 +101,7 @@ test.each([37_000, 74_000, 111_000])(
     laptop.member.offline = true
     await apart.run(laptop, "revoke", {})
     await apart.open(desk)
-    const { family: family } = await home.login(desk)
+    const { family } = await home.login(desk)
     await home.runFor(outageMs)
 
     laptop.member.offline = false

@@ -203,9 +203,10 @@ export interface InvitedMember {
 export interface Removal {
   /**
    * True if the authorization server confirmed the revocation, and no grant is known to be missed.
-   * False also if no quorum responded, if another device was refreshing, or if the removed device
-   * may have an earlier login or a standby login. Null if no revocation was requested. If it is
-   * false, and after every theft, send the user to the provider's page of connected applications.
+   * False also if no quorum responded, if another device was refreshing, if a refresh was in doubt,
+   * if the removed device may have an earlier login, or if this device has a standby login, because
+   * the removed one may have one too. Null if no revocation was requested. If it is false, and after
+   * every theft, send the user to the provider's page of connected applications.
    */
   readonly revoked: boolean | null
   /**

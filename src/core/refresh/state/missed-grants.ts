@@ -17,9 +17,9 @@ export function hadNewerPair(state: ClusterState, version: TokenVersion): boolea
   )
 }
 
-/** True if another member may have a successor of the current pair. */
+/** True if the current pair may have a successor that this member's journal won't get. */
 export function mayHaveSuccessor({ lock, spenders }: ClusterState, self: MemberId): boolean {
-  return [lock?.holder ?? self, ...spenders].some((id) => id !== self)
+  return spenders.length > 0 || (lock !== null && (lock.holder !== self || lock.doubt !== null))
 }
 
 /**
