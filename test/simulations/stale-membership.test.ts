@@ -151,7 +151,18 @@ describe("recover", () => {
     },
   )
 
-  test("holds the token if another computer has recovered the cluster and used it", async () => {
+  test("works while a read of the storage hangs", async () => {
+    const apart = await Apart.paired()
+    const { desk, home, storage } = apart
+    // After a change of the URL, a read waits for two timeouts.
+    storage.callMs = 40_000
+    storage.unreachableFrom.add(desk.member)
+    await apart.on(desk)
+
+    expect(await home.finish(sessionOf(desk).recover())).toMatchObject({ type: "possible" })
+  })
+
+  test.each([{}, { keep: [] }])("holds a token that another recovery used: %j", async (options) => {
     const apart = await Apart.paired({ count: 3 })
     const { desk, home } = apart
     const third = home.devices[2]!
@@ -160,11 +171,16 @@ describe("recover", () => {
     await apart.visits(third)
     await apart.open(desk)
 
-    await home.finish(sessionOf(desk).recover())
-    await home.runFor(5_000)
+    await home.finish(sessionOf(desk).recover(options))
+    await home.runFor(HOUR_MS)
+    const { reads } = apart.storage.counts
+    await home.runFor(HOUR_MS)
+    expect(apart.storage.counts.reads).toBe(reads)
 
     expect(await apart.getsToken(desk)).toBe(false)
     expect(desk.status().cause).toBe("login_awaited")
+    apart.off(desk)
+    expect(await apart.visits(desk)).toEqual([false])
     expect(apart.harm).toEqual([])
   })
 })

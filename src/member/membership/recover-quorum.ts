@@ -6,6 +6,7 @@
 
 import { deviceRemovedError, retryableError } from "../../core/base/errors.ts"
 import type { Random } from "../../core/base/random.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
 import type { SurveyResponse } from "../../core/ports/transport.ts"
 import { lastIndexOf } from "../../core/raft/durability.ts"
@@ -15,6 +16,7 @@ import { newestPosition, recoveryLine } from "../../core/refresh/state/audit-log
 import { withSignedLine } from "../../core/refresh/state/roster.ts"
 import { findMemberWithSameKey, findMemberById } from "../../core/refresh/state/members.ts"
 import { nextRecovery, recovered, idAfterRecovery } from "../../core/refresh/state/recover.ts"
+import { CONFIRMATION_LIFE_MS } from "../../core/refresh/timings.ts"
 import type { ClusterState, MemberId } from "../../core/refresh/types.ts"
 import type {
   CommandArgument,
@@ -36,6 +38,7 @@ import type { Rejoin } from "./rejoin.ts"
 import type { Trust } from "./trust.ts"
 
 export interface QuorumRecoveryOptions {
+  readonly clock: Clock
   readonly crypto: Crypto
   readonly identity: Identity
   readonly random: Random
@@ -51,18 +54,22 @@ export interface QuorumRecoveryOptions {
   readonly views: LogViews
 }
 
+/** How long a storage that hangs may delay a recovery, in ms. */
+const SEARCH_MS = CONFIRMATION_LIFE_MS - 2_000
+
 /** @throws QuorateError `NOT_A_MEMBER` once removed; `TIMEOUT` after a sleep; kind `store`. */
 export async function recoverQuorum(
   options: QuorumRecoveryOptions,
   { newLogin = false, preview }: CommandArgument<"recover">,
 ): Promise<RecoverPreview> {
-  const { isRemoved, rejoin, storageWitness, views } = options
+  const { clock, isRemoved, rejoin, storageWitness, views } = options
   if (isRemoved()) throw deviceRemovedError()
+  const untilMs = clock.nowMs() + SEARCH_MS
   // This comes first, because the survey asks a storage witness only if its object is loaded.
   const confirmation = await views.confirm()
   const [answers, stored = null] = await Promise.all([
     rejoin.survey.ask(),
-    storageWitness?.storedLog(),
+    storageWitness?.storedLog(Math.max(untilMs - clock.nowMs(), 0)),
   ])
   if (isRemoved()) throw deviceRemovedError()
   // A member that has stopped reaches no peer, even if they all run.
@@ -133,7 +140,10 @@ function rewriteLog(
   const { incarnation: oldIncarnation, oldDisk, waitsToRejoin } = rejoin
   const incarnation = nextRecovery(oldIncarnation, random)
   const id = idAfterRecovery(self, incarnation)
-  const state = recovered(whole.state, {
+  // The removal of its holder would release another member's lock.
+  const lock = isOutdated && whole.state.lock?.holder !== self ? null : whole.state.lock
+  const before = { ...whole.state, lock }
+  const state = recovered(before, {
     self,
     incarnation,
     wraps:

@@ -67,8 +67,9 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
   const others = members.filter(({ capability, id }) => capability === "full" && id !== self)
   const suspects = isHarmless ? [] : others.map(({ id }) => id)
   const isKnown = lock?.holder === self && !isRestored
-  // A restored member may have used the refresh token itself.
-  const lostMember = others[0]?.id ?? (isRestored ? self : undefined)
+  // A restored member may have used the refresh token itself. Its own lock also outlasts the removal
+  // of the others.
+  const lostMember = isRestored ? self : others[0]?.id
   const isRisky = !isHarmless || survivor.isStricterThanLog === true
   const isHeld = survivor.awaitsLogin === true && lock === null && isRisky
   const unknown = inDoubtWithUnknownHistory("left_behind", atMs)
