@@ -7,6 +7,7 @@
 
 import { QuorateError, quote } from "../../core/base/errors.ts"
 import { areNeededForQuorum } from "../../core/refresh/planner/voters.ts"
+import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
 import {
   findMemberWithSameKey,
   findMemberById,
@@ -64,12 +65,14 @@ export async function remove(
     if (tries === 0 && hasWeightedVote) await requests.drop(toRemove.id)
     const entry = removal(stateMachine.state, crypto, toRemove.id, holderIsGone)
     const verdict = await proposals.submit(entry)
-    // The user may turn the removed device off as soon as this returns.
-    const isNeeded = areNeededForQuorum(
-      runner.status.config,
-      [toRemove.id],
-      (one) => one === self || voting.staysAwake(one),
-    )
+    // The user may turn a removed device off as soon as this returns. A storage stays on.
+    const isNeeded =
+      !isStorageWitness(toRemove.id) &&
+      areNeededForQuorum(
+        runner.status.config,
+        [toRemove.id],
+        (one) => one === self || voting.staysAwake(one),
+      )
     if (hasWeightedVote || (isNeeded && verdict.type === "applied"))
       await requests.settled(toRemove.id)
     if (verdict.type === "applied") return
