@@ -162,6 +162,35 @@ describe("recover", () => {
     expect(await home.finish(sessionOf(desk).recover())).toMatchObject({ type: "possible" })
   })
 
+  test.each([false, true])(
+    "awaits the new login after a removal, lock held: %s",
+    async (isHeld) => {
+      const apart = await Apart.paired()
+      const { desk, home, laptop, storage } = apart
+      const { counts } = home.world.server
+      await apart.open(laptop)
+      const before = counts.posts
+      if (isHeld)
+        sessionOf(laptop)
+          .getToken({ mode: "force" })
+          .catch(() => {})
+      await home.runUntil(() => counts.posts > before, home.nowMs + 60_000)
+      apart.off(laptop)
+      await apart.open(desk)
+      storage.unreachableFrom.add(desk.member)
+      apart.off(desk)
+      await apart.open(desk)
+
+      await home.finish(sessionOf(desk).recover({ newLogin: true, keep: [] }))
+      await home.runFor(2 * HOUR_MS)
+
+      expect(await apart.getsToken(desk)).toBe(false)
+      expect(desk.status().cause).toBe("login_awaited")
+      expect(counts.posts).toBe(before + Number(isHeld))
+      expect(apart.harm).toEqual([])
+    },
+  )
+
   test.each([{}, { keep: [] }])("holds a token that another recovery used: %j", async (options) => {
     const apart = await Apart.paired({ count: 3 })
     const { desk, home } = apart

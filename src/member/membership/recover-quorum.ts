@@ -140,10 +140,7 @@ function rewriteLog(
   const { incarnation: oldIncarnation, oldDisk, waitsToRejoin } = rejoin
   const incarnation = nextRecovery(oldIncarnation, random)
   const id = idAfterRecovery(self, incarnation)
-  // The removal of its holder would release another member's lock.
-  const lock = isOutdated && whole.state.lock?.holder !== self ? null : whole.state.lock
-  const before = { ...whole.state, lock }
-  const state = recovered(before, {
+  const state = recovered(whole.state, {
     self,
     incarnation,
     wraps:

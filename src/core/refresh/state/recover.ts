@@ -67,11 +67,10 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
   const others = members.filter(({ capability, id }) => capability === "full" && id !== self)
   const suspects = isHarmless ? [] : others.map(({ id }) => id)
   const isKnown = lock?.holder === self && !isRestored
-  // A restored member may have used the refresh token itself. Its own lock also outlasts the removal
-  // of the others.
-  const lostMember = isRestored ? self : others[0]?.id
+  // A restored member may have used the refresh token itself.
+  const mayBeUsed = isRestored || others.length > 0
   const isRisky = !isHarmless || survivor.isStricterThanLog === true
-  const isHeld = survivor.awaitsLogin === true && lock === null && isRisky
+  const isHeld = survivor.awaitsLogin === true && lock?.holder !== self && isRisky
   const unknown = inDoubtWithUnknownHistory("left_behind", atMs)
   const doubt = { ...unknown, ...lock?.doubt, sends: unknown.sends }
   return {
@@ -86,16 +85,17 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
         wraps: [{ member: named(self), access, refresh }],
       })),
     lock:
-      isHeld && pair !== null && lostMember !== undefined
+      isHeld && pair !== null && mayBeUsed
         ? {
             number: incarnation,
             epoch,
             generation: pair.generation,
-            holder: named(lostMember),
+            // Another member's lock would end with its removal.
+            holder: named(self),
             proposal: String(incarnation),
             awaitsLogin: true,
             replaces: null,
-            doubt,
+            doubt: unknown,
           }
         : lock && { ...lock, holder: named(lock.holder), doubt: isKnown ? lock.doubt : doubt },
     spenders: [...new Set([...spenders, ...suspects])].map(named),
