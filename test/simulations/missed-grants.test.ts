@@ -3,7 +3,7 @@
 import { expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { Apart } from "./storage-household.ts"
 
 async function paired(): Promise<Apart> {
@@ -75,6 +75,19 @@ test("the removal of a device that was stolen during its refresh", async () => {
   expect(server.isRevoked(1)).toBe(false)
 })
 
+test("a logout that overtakes the report of a response that a crash has lost", async () => {
+  const cluster = await Scenario.loggedIn({ members: 1 })
+  const { server } = cluster.world
+  server.habits = { ...server.habits, revokesFamily: false }
+  cluster.demand(0, true)
+  await cluster.until("the request has arrived", () => server.counts.posts > 0)
+  cluster.member(0).crashMachine()
+  cluster.member(0).start()
+
+  expect(await cluster.finish(cluster.at(0).revoke())).toBe(false)
+  expect(server.isRevoked(1)).toBe(false)
+})
+
 test("a logout after this device has lost the response to its refresh", async () => {
   const apart = await paired()
   const { home, laptop } = apart
@@ -88,6 +101,28 @@ test("a logout after this device has lost the response to its refresh", async ()
 
   expect(await apart.run(laptop, "revoke", {})).toBe(false)
   expect(server.isRevoked(1)).toBe(false)
+})
+
+test.each([true, false])("a logout repeated after a restart, lock held: %s", async (isHeld) => {
+  const apart = await paired()
+  const { desk, home, laptop } = apart
+  const { server } = home.world
+  await apart.open(laptop)
+  const { posts } = server.counts
+  laptop.application.session.getToken({ mode: "force" }).catch(() => {})
+  await home.runUntil(() => server.counts.posts > posts, home.nowMs + 60_000)
+  if (!isHeld) await home.runFor(15_000)
+  apart.off(laptop)
+  await apart.open(desk)
+  home.world.setRoute({ requestLost: 1 })
+  await apart.run(desk, "revoke", {})
+  apart.off(desk)
+  await apart.open(desk)
+  await home.runFor(35_000)
+  home.world.setRoute({ requestLost: 0 })
+
+  expect(await apart.run(desk, "revoke", {})).toBe(!isHeld)
+  expect(server.isRevoked(1)).toBe(!isHeld)
 })
 
 test.each([37_000, 74_000, 111_000])(

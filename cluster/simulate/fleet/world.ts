@@ -223,7 +223,18 @@ export class FleetProcess {
       network: () => this.network,
       lockOrder,
       lastResort,
-      send: () => Promise.reject(new Error("nothing is revoked here")),
+      send: ({ body }) => {
+        this.#world.server.revokeToken(body)
+        const times = { startedAtMs: this.wallMs(), finishedAtMs: this.wallMs() }
+        const response = { status: 200, headers: [], body: new Uint8Array(), complete: true }
+        return Promise.resolve({
+          ...times,
+          connected: true,
+          bodySent: true,
+          response,
+          failure: null,
+        })
+      },
     }))
     fleetStore.watch(
       (_, record) => login.recordChanged(record),

@@ -13,12 +13,25 @@ import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { DeletedLogin } from "../../core/ports/commands.ts"
 import type { Crypto, Identity } from "../../core/ports/crypto.ts"
+import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { SendExchange } from "../../core/ports/token-endpoint.ts"
 import type { SurveyResponse } from "../../core/ports/transport.ts"
 import { type BlobName, REVOCATION_BLOBS } from "../../core/ports/storage.ts"
+import { attemptKey } from "../../core/refresh/attempts.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
-import { hadNewerPair, mayHaveSuccessor } from "../../core/refresh/state/missed-grants.ts"
-import type { Epoch, Lineage, MemberId, TokenPair, TokenVersion } from "../../core/refresh/types.ts"
+import {
+  endedDuringRefresh,
+  hadNewerPair,
+  mayHaveSuccessor,
+} from "../../core/refresh/state/missed-grants.ts"
+import type {
+  AttemptKey,
+  Epoch,
+  Lineage,
+  MemberId,
+  TokenPair,
+  TokenVersion,
+} from "../../core/refresh/types.ts"
 import type { LocalLogout } from "./local-logout.ts"
 import type { Confirmation } from "../raft/confirmation.ts"
 import type { Proposals } from "../raft/proposals.ts"
@@ -54,11 +67,12 @@ export async function revokeLogin(options: RevocationOptions): Promise<boolean> 
   let confirmation = await confirm()
   const { pair } = stateMachine.state
   const secret = secretOf(stateMachine, pair)
+  const isNewest = !mayHaveSuccessor(stateMachine.state, null)
   await logout()
   if (pair === null || secret === null) return false
   if (confirmation.isExpired) confirmation = await confirm()
   const isOver = (await revoked(options, secret, confirmation)) === true
-  return isOver && !hadNewerPair(stateMachine.state, pair)
+  return isOver && isNewest && !hadNewerPair(stateMachine.state, pair)
 }
 
 /** Returns null if there is no login, or if this member may not open its refresh token. */
@@ -99,6 +113,7 @@ export interface PendingRevocationsOptions {
   readonly stateMachine: StateMachine
   readonly storage: MemberStore
   readonly views: LogViews
+  readonly worker: RefreshWorker
   readonly localLogout: LocalLogout
   readonly endpoint: CurrentEndpoint
   readonly isOver: () => boolean
@@ -129,6 +144,8 @@ interface PendingRevocation {
 interface SeenPair extends TokenVersion {
   readonly lineage: Lineage
   readonly mayHaveSuccessor: boolean
+  /** The first attempt under the open refresh lock. */
+  readonly attempt: { readonly key: AttemptKey; readonly proposal: string } | null
 }
 
 type StoredRevocation = Omit<PendingRevocation, "secret"> & { readonly secret: ReleasedSecret }
@@ -277,20 +294,36 @@ export class PendingRevocations {
   /** A snapshot can replace a newer pair and its logout, so that this member never gets the pair. */
   #mayHaveMissedPair(revokedEpoch: Epoch): boolean {
     const last = this.#lastPair
-    if (last === null) return false
-    const { applied } = this.#options.views
-    return last.epoch > revokedEpoch || last.mayHaveSuccessor || hadNewerPair(applied, last)
+    const { self, views } = this.#options
+    if (last === null) return endedDuringRefresh(views.applied, self)
+    if (last.epoch > revokedEpoch || last.mayHaveSuccessor) return true
+    return hadNewerPair(views.applied, last) || this.#hasLostResponse(last)
+  }
+
+  /** The logout may have overtaken the report that this member's refresh is in doubt. */
+  #hasLostResponse({ attempt }: SeenPair): boolean {
+    const { worker } = this.#options
+    try {
+      if (attempt === null || worker.latest(attempt.key) === 0) return false
+      const verdict = worker.judge(attempt.key, attempt.proposal)
+      return verdict.type === "judged" && verdict.record.type === "sending"
+    } catch {
+      // The journal can't be read.
+      return true
+    }
   }
 
   #notePair(): void {
     const { self, views } = this.#options
-    if (views.applied.pair === null) return
-    const { epoch, generation, lineage } = views.applied.pair
+    const { lock, pair } = views.applied
+    if (pair === null) return
+    const { epoch, generation, lineage } = pair
     this.#lastPair = {
       epoch,
       generation,
       lineage,
       mayHaveSuccessor: mayHaveSuccessor(views.applied, self),
+      attempt: lock && { key: attemptKey(pair, lock.number, 1), proposal: lock.proposal },
     }
   }
 

@@ -36,6 +36,18 @@ test("a process that is killed while it refreshes hands its response in when it 
   expect(fleet.world.server.counts).toMatchObject({ posts: 1 })
 })
 
+test.each([true, false])("a revocation while another process refreshes: %s", async (refreshes) => {
+  const fleet = new Fleet()
+  await fleet.logIn()
+  fleet.world.setRoute({ slowMs: 500 })
+  if (refreshes) await untilSent(fleet, 1)
+
+  const revoked = fleet.login(0).run("revoke", {})
+  await fleet.runFor(5_000)
+
+  expect(await revoked).toBe(!refreshes)
+})
+
 test("processes that share a spool get the response of a killed one, although all wait for a refresh lock of their own", async () => {
   const fleet = new Fleet({ processes: 4, isSpoolShared: true })
   await fleet.logIn()

@@ -5,7 +5,7 @@
  */
 
 import { type ClusterState, isOlder, type MemberId, type TokenVersion } from "../types.ts"
-import { type AuditRow, auditRows } from "./audit-log.ts"
+import { type AuditRow, auditRows, releasedTypeName } from "./audit-log.ts"
 import { publicKeyFromMemberId } from "./member-id.ts"
 import { firstIdOf } from "./members.ts"
 
@@ -17,9 +17,23 @@ export function hadNewerPair(state: ClusterState, version: TokenVersion): boolea
   )
 }
 
-/** True if the current pair may have a successor that this member's journal won't get. */
-export function mayHaveSuccessor({ lock, spenders }: ClusterState, self: MemberId): boolean {
+/**
+ * True if the current pair may have a successor that this member's journal won't get.
+ *
+ * @param self null in a fleet, whose processes share one ID.
+ */
+export function mayHaveSuccessor({ lock, spenders }: ClusterState, self: MemberId | null): boolean {
   return spenders.length > 0 || (lock !== null && (lock.holder !== self || lock.doubt !== null))
+}
+
+const LOCK_CHANGES =
+  /^(?:turn|in-doubt|result|login|inherit|unspent|retry-later|misconfigured|rejected)$/
+
+/** True if the last login ended during another member's refresh, or one that was in doubt. */
+export function endedDuringRefresh(state: ClusterState, self: MemberId): boolean {
+  const last = rowsOf(state).findLast(({ what }) => LOCK_CHANGES.test(what))
+  if (last?.what === releasedTypeName("lock")) return (last.member ?? last.by) !== self
+  return last?.what === "in-doubt"
 }
 
 /**
