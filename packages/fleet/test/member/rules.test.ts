@@ -227,6 +227,8 @@ async function busyFleet(slowMs: number) {
 test("forty processes ask the store ten times at most for each refresh, also after an outage", async () => {
   const { fleet, rounds, server, store } = await busyFleet(500)
   expect(await rounds(20)).toBeLessThan(10)
+  // The outage begins between two refreshes.
+  await fleet.runFor(1_000)
 
   store.reach(false)
   await fleet.runFor(300_000)
