@@ -59,10 +59,11 @@ test.each([
   expect(hadNewerPair(loggedOutAfter([login(1), JOIN, ...later]), pair(1))).toBe(isOutdated)
 })
 
-test("only another member's unfinished refresh may have brought an unknown pair", () => {
-  const locked = { ...state(), lock: lockInDoubt() }
+test("another member's refresh, or one in doubt, may have brought an unknown pair", () => {
+  const locked = { ...state(), lock: { ...lockInDoubt(), doubt: null } }
 
   expect(mayHaveSuccessor(state(), "a")).toBe(false)
+  expect(mayHaveSuccessor({ ...state(), lock: lockInDoubt() }, "a")).toBe(true)
   expect(mayHaveSuccessor(locked, "a")).toBe(false)
   expect(mayHaveSuccessor(locked, "b")).toBe(true)
   expect(mayHaveSuccessor({ ...locked, spenders: ["b"] }, "a")).toBe(true)
