@@ -3,6 +3,7 @@
  * each command does is in commands.ts.
  */
 
+import { withTimeoutOrNull } from "../core/base/wait.ts"
 import type { CommandName, CommandTable } from "../core/ports/commands.ts"
 import type { MemberCoordinator, TokenSource } from "../core/ports/coordinator.ts"
 import { assembleMember } from "./assemble.ts"
@@ -16,6 +17,8 @@ import type { MemberInfo } from "../core/refresh/types.ts"
 
 /** While a caller waits without a quorum, all peers are called again at most this often, in ms. */
 const KICK_MS = 1_000
+/** A leader's silence of this length may have been an unnoticed sleep of this machine, in ms. */
+const SILENT_MS = 20_000
 /** How long `confirmState` waits for a quorum, in ms. */
 const CONFIRM_MS = 10_000
 /**
@@ -126,16 +129,37 @@ async function catchUp(member: Member, options: ClusterCoordinatorOptions): Prom
  */
 async function hearFromPeers(member: Member): Promise<void> {
   const { context, login, networkStart, replicatedLog } = member
-  const { sleep } = context
+  const { clock, sleep } = context
   const { backlog, proposals, runner } = replicatedLog.parts
   sleep.check()
+  if (runner.decidesAlone) return
+  const untilMs = clock.nowMs() + PEERS_MS
+  const peersIndex = await indexAfterSilence(member)
   // After a start, the stored login alone is enough to show `app_outdated`.
   const awaitsLeader =
     networkStart.ageMs < PEERS_MS && login.loginRunner.token()?.isUnconfigured === true
   // The leader's first message may only announce the entries.
   const isCurrent = (): boolean =>
-    !sleep.mayHaveMissedEntries && backlog.isEmpty && (!awaitsLeader || replicatedLog.isCaughtUp)
-  if (!runner.decidesAlone) await proposals.until(isCurrent, PEERS_MS).catch(() => {})
+    !sleep.mayHaveMissedEntries &&
+    runner.status.applied >= peersIndex &&
+    backlog.isEmpty &&
+    (!awaitsLeader || replicatedLog.isCaughtUp)
+  await proposals.until(isCurrent, Math.max(untilMs - clock.nowMs(), 0)).catch(() => {})
+}
+
+/**
+ * Where the monotonic clock counts sleep, a member without timers can't notice one. So it asks how
+ * far its peers' logs go. Returns 0 if the leader was heard lately.
+ */
+async function indexAfterSilence({
+  context: { clock },
+  membership,
+  replicatedLog,
+}: Member): Promise<number> {
+  const { leaderSeenAt } = replicatedLog.parts.runner.status
+  if (leaderSeenAt === null || clock.nowMs() < leaderSeenAt + SILENT_MS) return 0
+  const positions = await withTimeoutOrNull(clock, PEERS_MS, membership.rejoin.survey.ask())
+  return Math.max(0, ...[...(positions?.values() ?? [])].map(({ index }) => index))
 }
 
 /** After a start or a sleep, a lock holder that will resend looks absent until it has connected. */

@@ -8,6 +8,8 @@ import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 
 const DAYS: Readonly<Record<string, string>> = {
+  "a logged-out device finds a login that it has missed in an unnoticed sleep":
+    "three computers, no storage, clocks count sleep, m0 logs out, five minutes pass, m2 sleeps, m1 logs in, m2 needs a token",
   "a holder that waits for its response finds the other device's new login":
     "m1 meets a lost response, m0 logs in, m1 needs a token",
   "an old rejection isn't shown while the next attempt begins":
