@@ -29,6 +29,12 @@ test.each(KEY_TRIALS)("no rule is broken, and no warning comes true: %s", async 
   expect(used).toEqual(expect.arrayContaining(required))
 })
 
+test("a device that is removed during its revocation reports no false success", async () => {
+  const trial = parseTrial("the laptop was off, laptop gives the other up, 200 ms, desk revokes")
+
+  expect(await runTrial(trial, observerWith())).toBeNull()
+})
+
 test("the gate's trials are part of the search, and cover every scene", () => {
   const scenes = Object.keys(SCENES)
 

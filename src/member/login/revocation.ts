@@ -287,6 +287,12 @@ export class PendingRevocations {
       this.#endable().filter((one) => logins.every((old) => old.secret !== one.secret))
     if (newer().length > 0 && confirmation.isExpired) confirmation = await views.confirm()
     if (newer().length > 0) areOver = await this.#try(newer(), confirmation)
+    // Until the logout is committed, another member can refresh after the first confirmation.
+    if (areOver && confirmation.hasQuorum && localLogout.isPending) {
+      const lineage = this.#lastPair?.lineage
+      confirmation = await views.confirm()
+      areOver = this.#lastPair?.lineage === lineage
+    }
     const isCurrent = confirmation.hasQuorum || !localLogout.isPending
     return areOver && isCurrent && !this.#mayHaveMissedPair(endedEpoch)
   }
