@@ -118,3 +118,12 @@ test.each(["no_quorum", "in_doubt"] as const)(
     expect(text).toMatch(/^This profile was restored or copied\. .* after 2030-06-1/)
   },
 )
+
+test("after a recovery, the risk is the other devices' refresh and not a lost response", () => {
+  const cost = { type: "risky", because: "in_doubt", holder: "a" } as const
+
+  const text = costText(cost, { cause: "login_awaited", members: [] })
+
+  expect(text).toContain("If one of them has refreshed it, or does so later")
+  expect(text).not.toContain("was lost")
+})
