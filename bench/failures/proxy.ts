@@ -13,7 +13,7 @@ import type { Failure } from "./failures.ts"
 const RESPONSE_MS = 100
 
 export class FailingProxy {
-  /** Runs after the server has processed the first request, and before its response is passed on. */
+  /** Runs after the server has processed the first request, before its response is passed on. */
   beforeFirstResponse: () => Promise<void> = async () => {}
   readonly #upstream: AuthorizationServer
   readonly #fate: Failure["fates"][number]

@@ -50,7 +50,7 @@ test.each([[[]], [["clocks count sleep"]]])("a day goes on after a takeover %j",
   expect([violation, counts["in-doubt locks taken over"]]).toEqual([null, 1])
 })
 
-test("a holder of 0.10.0 ends the login on its return, as the warning says", async () => {
+test("a holder of 0.10.0 gets the grant revoked on its return, as the warning says", async () => {
   const programs = (await releasedMembers()).filter(({ version }) => version === "0.10.0")
   const observer = observerWith()
 

@@ -1,4 +1,4 @@
-/** Short failures of the server, after which the caller is owed a token by the next early resend. */
+/** Short failures of the server, after which the next early resend must bring a token. */
 
 import type { Device } from "../availability/device.ts"
 import { needNewToken } from "./callers.ts"

@@ -300,7 +300,7 @@ export class Obstacles {
     return this.#logouts.some((logout) => logout.device !== device && !logout.knownOn.has(device))
   }
 
-  /** True if a peer may still take itself for the leader, because it has missed the last refresh. */
+  /** True if a peer has missed the last refresh, and may still take itself for the leader. */
   hasUninformedPeer(device: string): boolean {
     const [facts, sender] = [this.#facts, this.#request?.device ?? device]
     const peers = facts.devices().filter((one) => one !== device && facts.areConnected(device, one))

@@ -108,7 +108,7 @@ async function revoking(
   const { revoked } = await revoke().finally(() => {
     for (let family = 1; family <= home.family; family += 1) effects.disowned.add(family)
   })
-  // No log shows a refresh that was made without the lock, or in a cluster that a recovery has left.
+  // No log shows a refresh without the lock, or one in a cluster that a recovery has left.
   const isHidden = (family: number): boolean =>
     effects.hasRecovered ||
     pairs.recordedWith(server.currentOf(family)).some(({ request }) => isAlone(request))

@@ -28,7 +28,7 @@ export interface Trial {
 
 /** By then the first act is over, and its confirmation has expired. */
 const LATER_MS = MINUTE_MS
-/** These meet the first act at its read of the storage, at its first write, and after its commit. */
+/** These meet the first act at its storage read, at its first write, and after its commit. */
 const OVERLAPS_MS: readonly number[] = [0, 2 * CALL_MS, 6 * CALL_MS]
 /** A command that takes longer hangs. */
 const COMMAND_MS = 3 * MINUTE_MS
