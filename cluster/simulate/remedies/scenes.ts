@@ -1,8 +1,7 @@
 /**
  * The states from which `search.ts` tries its pairs of acts. In each, the user has a desk and a
  * laptop, and at least one of them has or gets a stale view of the log.
- * Devices with a storage witness are
- * apart.
+ * Devices with a storage witness are apart.
  */
 
 import type { Device } from "../availability/device.ts"
