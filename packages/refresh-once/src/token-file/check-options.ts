@@ -9,7 +9,7 @@ import type { RefreshFileOptions } from "./types.ts"
 /** @throws QuorateError `INVALID_OPTIONS`, which names the option and never its value. */
 export function checkOptions(path: unknown, options: RefreshFileOptions): void {
   const { clientId, clientSecret = "-", fields, issuer, tokenEndpoint } = options ?? {}
-  const { encoding = "form", minTtlMs = 0, rejected = "-", timeoutMs = 0 } = options ?? {}
+  const { minTtlMs = 0, rejected = "-", timeoutMs = 0 } = options ?? {}
   for (const [name, text] of Object.entries({ path, clientId, clientSecret, rejected }))
     if (typeof text !== "string" || text === "") throw wrongOption(`${name} must be a string`)
   for (const [name, ms] of Object.entries({ minTtlMs, timeoutMs }))
@@ -17,7 +17,6 @@ export function checkOptions(path: unknown, options: RefreshFileOptions): void {
   const urls = { issuer: issuer ?? tokenEndpoint, tokenEndpoint: tokenEndpoint ?? issuer }
   for (const [name, url] of Object.entries(urls))
     if (!/^https?:\/\/./.test(url ?? "")) throw wrongOption(`${name} must be an https: URL`)
-  if (encoding !== "form" && encoding !== "json") throw wrongOption("encoding must be form or json")
   if (fields?.at !== undefined && !fields.at.startsWith("/"))
     throw wrongOption("fields.at must be a JSON Pointer such as /profiles/default")
 }

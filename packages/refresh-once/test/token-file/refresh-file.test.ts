@@ -329,3 +329,12 @@ test("a login that the session doesn't take stays in the file, and one that come
   expect(given).toEqual([first, taken])
   expect(tokens()).not.toHaveProperty("refresh_token")
 })
+
+test("an unknown `encoding` is ignored, as in every release", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+
+  await refreshFile(file, { ...options, encoding: "utf8" as never })
+
+  expect(as.counters()).toMatchObject({ refreshes: 1 })
+})
