@@ -191,6 +191,42 @@ describe("recover", () => {
     },
   )
 
+  test("awaits the new login on a leader that couldn't commit its lock", async () => {
+    const home = await Scenario.withDevices({ invited: ["full", "full"] })
+    const leader = home.devices.find((one) => one.status().role === "leader")!
+    const other = home.devices.find((one) => one !== leader)!
+    leader.place = "elsewhere"
+    home.connect()
+    await outcomeOf(home.getToken(leader, { mode: "force" }))
+    await home.getToken(other, { mode: "force" })
+
+    await home.finish(sessionOf(leader).recover({ newLogin: true }))
+    await home.runFor(2 * HOUR_MS)
+
+    expect(await outcomeOf(home.getToken(leader))).toBe("LOGIN_REQUIRED")
+    expect(home.world.server.counts).toMatchObject({ revoked: 0, sentTwice: 0 })
+    expect(leader.status().cause).toBe("login_awaited")
+    await home.login(leader)
+    expect(await outcomeOf(home.getToken(leader, { mode: "force" }))).toBe("success")
+  })
+
+  test("keeps the response to its own request while it awaits the new login", async () => {
+    const apart = await Apart.paired()
+    const { desk, home, storage } = apart
+    await apart.open(desk)
+    home.world.setRoute({ slowMs: 8_000 })
+    const { posts } = home.world.server.counts
+    void outcomeOf(sessionOf(desk).getToken({ mode: "force" }))
+    await home.runUntil(() => home.world.server.counts.posts > posts, home.nowMs + 60_000)
+    storage.unreachableFrom.add(desk.member)
+
+    const recovery = await home.finish(sessionOf(desk).recover({ newLogin: true }))
+
+    expect(recovery.type).toBe("possible")
+    expect(await apart.visits(desk)).toEqual([true])
+    expect(apart.harm).toEqual([])
+  })
+
   test.each([{}, { keep: [] }])("holds a token that another recovery used: %j", async (options) => {
     const apart = await Apart.paired({ count: 3 })
     const { desk, home } = apart

@@ -70,7 +70,7 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
   // A restored member may have used the refresh token itself.
   const mayBeUsed = isRestored || others.length > 0
   const isRisky = !isHarmless || survivor.isStricterThanLog === true
-  const isHeld = survivor.awaitsLogin === true && lock?.holder !== self && isRisky
+  const isHeld = survivor.awaitsLogin === true && isRisky
   const unknown = inDoubtWithUnknownHistory("left_behind", atMs)
   const doubt = { ...unknown, ...lock?.doubt, sends: unknown.sends }
   return {
@@ -96,6 +96,8 @@ export function recovered(state: ClusterState, survivor: RecoveringMember): Clus
             awaitsLogin: true,
             replaces: null,
             doubt: unknown,
+            // The journal may have a response under this member's own lock.
+            ...(lock?.holder === self && { number: lock.number, proposal: lock.proposal, doubt }),
           }
         : lock && { ...lock, holder: named(lock.holder), doubt: isKnown ? lock.doubt : doubt },
     spenders: [...new Set([...spenders, ...suspects])].map(named),
