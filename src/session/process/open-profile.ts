@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from "node:util"
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { isQuorateError, tryOrNull } from "../../core/base/errors.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
-import { inKnownSpelling, type KnownProvider } from "../../core/oauth/provider.ts"
+import { inKnownSpelling, isSameClient, type KnownProvider } from "../../core/oauth/provider.ts"
 import { isCommandProcess } from "../../io/http/proxy.ts"
 import { hasNetworkFor } from "../../io/machine/interfaces.ts"
 import { systemClock } from "../../io/machine/clock.ts"
@@ -200,10 +200,21 @@ function mayOpenEarly(
   key: AtRestCipher | null,
 ): boolean {
   if (key === null || !hasRecord(directory)) return false
-  const token = cachedToken({ key, token: keptToken(directory, key) })
+  const kept = keptToken(directory, key)
+  const token = cachedToken({ key, token: kept })
   if (token === null || !tokenFits(token.accessToken, token.leftMs, {})) return false
   if (new StandbyFiles(directory.path, key).readBinding() !== null) return false
-  return options.provider === undefined || savedProvider(options, recordOf(directory, key)) !== null
+  if (options.provider === undefined) return true
+  const record = recordOf(directory, key)
+  const own = savedProvider(options, record)
+  return own !== null && (kept?.client !== undefined || isOnlyClient(own, record))
+}
+
+/** If false, only the log tells whose token is stored. A joined profile has no `provider`. */
+function isOnlyClient(own: KnownProvider, { applications = [], provider }: ProfileRecord): boolean {
+  const first = provider ? [provider.settings] : applications.flatMap((one) => one.replaces ?? [])
+  const clients = [...first, ...applications.map(({ settings }) => settings)]
+  return clients.every((client) => isSameClient(client, own.settings))
 }
 
 /** Without a primary process the session would never hear of a logout, so it drops its token. */

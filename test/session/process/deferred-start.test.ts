@@ -2,10 +2,10 @@
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import type { SessionOptions } from "../../../src/index.ts"
+import { joinCluster, type SessionOptions } from "../../../src/index.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { PrimaryElection } from "../../../src/session/process/primary-election.ts"
-import { loggedIn, open, server } from "../profiles.ts"
+import { directory, loggedIn, open, server } from "../profiles.ts"
 
 /** A closed profile with a valid token. */
 async function stored() {
@@ -102,4 +102,23 @@ test("the member starts first after a change of the provider, a boot or the toke
   expect(await membersAtOnce()).toBe(0)
   vi.spyOn(systemClock, "wallMs").mockImplementation(() => Date.now() + 86_400_000)
   expect(await membersAtOnce()).toBe(1)
+})
+
+test("on a paired device, only the version whose client has the login gets the token", async () => {
+  const as = await server()
+  const old = { issuer: as.issuer, clientId: "old" }
+  const provider = { issuer: as.issuer, clientId: as.clientId, replaces: [old] }
+  const cluster = { listen: ["/ip4/127.0.0.1/tcp/0"] }
+  const { session: inviter } = await loggedIn(as, { cluster, provider })
+  const profile = directory()
+  await joinCluster({ ...cluster, profile, key: "file", ticket: (await inviter.invite()).ticket })
+  const paired = await open({ profile, provider })
+  const { accessToken } = await paired.getToken()
+  await paired.close()
+  await (await open({ profile, provider: old })).close()
+
+  const outdated = await open({ profile, provider: old, waitForMember: false })
+  await expect(outdated.getToken()).rejects.toMatchObject({ code: "UPDATE_NEEDED" })
+  const current = await open({ profile, provider, waitForMember: false })
+  expect(current.peekToken()).toMatchObject({ accessToken })
 })
