@@ -116,3 +116,23 @@ test("a sole voter that leaves after the storage's removal stays until its vote 
   expect(await apart.getsToken(other)).toBe(true)
   expect(leaver.status().cause).toBe("removed")
 })
+
+test.each([
+  { command: "leave", callMs: 2_000 },
+  { command: "remove", callMs: 4_000 },
+] as const)(
+  "three connected voters become two by $command if the storage takes $callMs ms for a call",
+  async ({ callMs, command }) => {
+    const apart = await Apart.paired({ count: 3, optsIn: true })
+    const { desk, home, laptop, storage } = apart
+    await apart.meet()
+    storage.callMs = callMs
+
+    if (command === "leave") await apart.run(desk, "leave", {})
+    else await apart.run(laptop, "remove", { member: desk.member.id, holderIsGone: false })
+    await home.runFor(2 * HOUR_MS)
+
+    expect(await apart.getsToken(laptop)).toBe(true)
+    expect(apart.votersOf(laptop)).toEqual(["m1", "m2", "storage"])
+  },
+)

@@ -179,11 +179,15 @@ function sendHeartbeat(s: State, to: NodeId, progress: Progress): void {
   }
 }
 
-/** Sends a heartbeat to each peer that lacks something. All other peers need none. */
+/**
+ * Sends a heartbeat to each peer that lacks something. A peer that has stored an uncommitted entry
+ * gets one too, or it would start an election while a slower voter is still writing.
+ */
 export function broadcastHeartbeat(s: State, leader: Leader): void {
   leader.heartbeatAt = null
+  const isOpen = s.log.lastIndex > s.commit
   for (const [to, progress] of leader.progress) {
-    if (isMissingSomething(s, progress)) sendHeartbeat(s, to, progress)
+    if (isOpen || isMissingSomething(s, progress)) sendHeartbeat(s, to, progress)
   }
 }
 

@@ -61,3 +61,17 @@ test.each([
     }
   },
 )
+
+test("a follower that has stored an entry keeps its leader while a slow disk delays the commit", () => {
+  const ids = ["a", "b"]
+  const config = { voters: ids, learners: [] }
+  const cluster = new Cluster(ids, config, DEFAULT_RAFT_TIMING, seededRandom(1), false)
+  commit(cluster, "first")
+  const leader = cluster.nodes.find((node) => cluster.status(node)?.role === "leader")!
+  const { term } = cluster.status(leader)!
+  Object.assign(cluster.faults, { slowDisk: leader.id, writeMsMax: 400 })
+
+  for (let round = 0; round < 10; round += 1) commit(cluster, `slow${round}`)
+
+  expect(cluster.status(leader)).toMatchObject({ role: "leader", term })
+})
