@@ -25,11 +25,11 @@ const SIMULATE = join(ROOT, "cluster/simulate.ts")
 const STOPPED = 130
 /**
  * The arguments of `npm run simulate` for the full tier. The seeds begin at 1, and the results don't
- * depend on the machine's load. `search.ts` has the fresh seeds.
+ * depend on the machine's load. `search.ts` has the fresh seeds, and `simulation.test.ts` the mixed
+ * ones.
  */
 const SIMULATIONS = [
   "--seeds 200",
-  "--seeds 50 --mixed",
   "--seeds 50 --storage",
   "--seeds 50 --votes",
   "--sequences 3",
