@@ -6,7 +6,7 @@ concurrency: { group: "${{ github.ref }}", cancel-in-progress: true }
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    timeout-minutes: 45
     steps:
       # The tests against the previous release build it from the history.
       - uses: actions/checkout@v6
