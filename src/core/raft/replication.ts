@@ -221,8 +221,8 @@ export function isAwaitingQuorum(s: State, leader: Leader): boolean {
 }
 
 /**
- * Schedules the next heartbeat. There is one only while a peer lacks something, so none in an idle
- * cluster.
+ * Schedules the next heartbeat. There is one only while an entry is uncommitted or a peer lacks
+ * something, so none in an idle cluster.
  */
 export function armHeartbeat(s: State, leader: Leader): void {
   const isOpen = s.log.lastIndex > s.commit

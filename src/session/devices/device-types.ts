@@ -231,8 +231,8 @@ export interface RecoverOptions {
   /** Only reports the consequences of a recovery. @defaultValue false */
   readonly preview?: boolean | undefined
   /**
-   * The user will log in again. Until then no device refreshes, and the current access token can be
-   * used until it expires.
+   * The user will log in again. Until then no device sends the current refresh token, and the
+   * current access token can be used until it expires.
    *
    * @defaultValue false
    */
