@@ -175,3 +175,15 @@ test("a simulated member that keeps setting a timer for the next millisecond end
 
   expect(() => scheduler.runFor(1_000)).toThrow("busy loop")
 })
+
+test("work that is deferred after each of many messages is no busy loop, unless it never ends", () => {
+  const scheduler = virtualScheduler()
+  const clock = memberClock(scheduler, { detectsBusyLoop: true, drift: 0.0001 })
+  for (let ms = 1; ms <= 500; ms += 1)
+    scheduler.schedule(ms, () => clock.timer(clock.nowMs(), () => {}))
+  expect(() => scheduler.runFor(1_000)).not.toThrow()
+
+  const again = (): void => void clock.timer(clock.nowMs(), again)
+  again()
+  expect(() => scheduler.runFor(1_000)).toThrow("time stands still")
+})
