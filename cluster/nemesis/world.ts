@@ -96,9 +96,11 @@ export class World {
     const serverProxy = await startProxy({
       target: { host: "127.0.0.1", port: Number(new URL(account.issuer).port) },
     })
-    const provider = {
+    const provider: ProviderOptions = {
       tokenEndpoint: `http://127.0.0.1:${serverProxy.port}/token`,
       clientId: account.clientId,
+      // Otherwise a lost response is followed by an early resend, which would count as a reuse.
+      replayPolicy: "strict",
     }
     return new World(options, account, serverProxy, await options.ground(provider))
   }
