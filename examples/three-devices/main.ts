@@ -64,13 +64,16 @@ async function loseOneDevice({ claim }: Lab, killed: Device, rest: Device[]): Pr
  * Kills two devices, and waits until the last one's token has expired. If one of them was
  * refreshing, quorate finishes that without the application, and may then hand its vote over.
  *
- * @returns false if the last device has refreshed instead. The two are then running again.
+ * @returns false if the last device has refreshed instead, or a request was still in progress. The
+ *   two are then running again.
  */
-async function killBoth(survivor: Device, others: Device[]): Promise<boolean> {
+async function killBoth({ server }: Lab, survivor: Device, others: Device[]): Promise<boolean> {
   await untilAllVote([survivor, ...others])
   const shown = survivor.shows(/^(Connecting|refreshed)/)
   await Promise.all(others.map((device) => device.kill()))
-  if ((await shown) === "Connecting") return true
+  // The login was generation 1, and each finished request has brought another.
+  if ((await shown) === "Connecting" && server.counters().posts === survivor.generation - 1)
+    return true
   for (const device of others) device.restart()
   return false
 }
@@ -78,12 +81,12 @@ async function killBoth(survivor: Device, others: Device[]): Promise<boolean> {
 async function loseQuorum(lab: Lab, survivor: Device, others: Device[]): Promise<void> {
   const { claim, server } = lab
   let isLost = false
-  for (let tries = 0; tries < 3 && !isLost; tries += 1) isLost = await killBoth(survivor, others)
+  for (let tries = 0; tries < 3 && !isLost; tries += 1)
+    isLost = await killBoth(lab, survivor, others)
   const [{ posts }, lastShared] = [server.counters(), survivor.generation]
   claim(
     `quorum lost: the token expires, and ${survivor.name} doesn't send the shared refresh token`,
-    // The login was generation 1, and each request has brought another.
-    isLost && posts === lastShared - 1,
+    isLost,
   )
 
   // The application offers this button once a request has failed. It works at any time.
