@@ -95,7 +95,8 @@ export function describeStage(status: StageStatus, own: OwnTexts = {}): StageDes
   const texts = stageTexts("en", own)
   const advice = advise(status)
   const banner = bannerOnDevice(status, advice, texts)
-  if (!showsAction(status)) return { ...banner, text: textOf(banner, texts), actions: [] }
+  if (!showsAction(status) && banner.button === undefined)
+    return { ...banner, text: textOf(banner, texts), actions: [] }
   return {
     ...banner,
     text: textOf(banner, texts, outlookOf(status, advice, banner, texts)),
