@@ -283,7 +283,7 @@ export class Member {
     this.login.peerCheck.woke()
     this.membership.gracefulLeave.woke()
     voting.memberStays(context.self)
-    this.login.loginRunner.decide({ type: "resumed", ...wake })
+    this.login.loginRunner.sleepEnded(wake)
     runner.input({ type: "resumed" })
     this.#parts.storageWitness?.woke()
     transport.kick()

@@ -8,6 +8,10 @@ import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 
 const DAYS: Readonly<Record<string, string>> = {
+  "a request for the standby login has its button, also in the stage ready":
+    "seed 592489898, three computers, no storage, fast storage, clocks count sleep, revokes previous, revokes families, the provider ends the grant, two hours pass, the storage fails, m2 logs in, m0 is updated with a scope, the storage is back, m0 has its token rejected, the storage fails, m1 meets an empty response, m1 goes away, the storage is back, five minutes pass, five minutes pass, m2 needs a token, m1 keeps a token file",
+  "a sleep that the clocks count is no part of the wait":
+    "seed 592489940, three computers, no storage, fast storage, undeclared policy, clocks count sleep, revokes previous, m1 follows the advice, all sleep for three months, m0 waits through 15 s without the server",
   "a logged-out device finds a login that it has missed in an unnoticed sleep":
     "three computers, no storage, clocks count sleep, m0 logs out, five minutes pass, m2 sleeps, m1 logs in, m2 needs a token",
   "a holder that waits for its response finds the other device's new login":

@@ -13,6 +13,7 @@ import { isSameStage } from "../../core/status/compare.ts"
 import { isBanner, isInTrouble, type StageCause } from "../../core/status/stage.ts"
 import {
   EXPLAIN_MS,
+  LONG_WAIT_MS,
   mayPassByItself,
   SILENT_MS,
   statusAfter,
@@ -90,8 +91,7 @@ export class UserStatus {
   #withOwnFacts(reported: ClusterStatus, callMs: number): ClusterStatus {
     const isFull = reported.cause === "no_quorum" && reported.storageWitness === "disk_full"
     const cause = isFull ? "store_full" : reported.cause
-    const isHandover = cause === "host_lost" || cause === "starting"
-    const waits = callMs >= SILENT_MS || (isHandover && this.#shown?.stage === "connecting")
+    const waits = callMs >= SILENT_MS || (isHandover(cause) && this.#shown?.stage === "connecting")
     if (!waits || isBanner(reported)) return { ...reported, cause }
     const { stopsAt: _, ...rest } = reported
     return { ...rest, stage: "connecting", cause: cause ?? "token_pending" }
@@ -111,6 +111,7 @@ export class UserStatus {
       if (stage === "refreshing") this.#wait.run()
       return status
     }
+    if (this.#shown !== null && hasBegunAgain(this.#shown, status)) this.#wait.stop()
     const wallMs = this.#clock.wallMs()
     // The member knows of callers in other processes, and this session of a missing member.
     const totalMs = Math.max(this.#wait.runFrom(callMs), wallMs - waitingSince)
@@ -134,6 +135,19 @@ export class UserStatus {
   #changesIn(ms: number): void {
     this.changesAtMs = Math.min(this.changesAtMs, this.#clock.nowMs() + ms)
   }
+}
+
+function isHandover(cause: StageCause): boolean {
+  return cause === "host_lost" || cause === "starting"
+}
+
+/**
+ * True if the same member reports a much later start of its wait. Where the monotonic clock counts
+ * sleep, that is the only sign of one that a session has.
+ */
+function hasBegunAgain(shown: ClusterStatus, next: ClusterStatus): boolean {
+  if (isHandover(shown.cause) || isHandover(next.cause)) return false
+  return (next.waitingSince ?? -Infinity) - (shown.waitingSince ?? Infinity) >= LONG_WAIT_MS
 }
 
 /** The display rule: how long `next` has to last before it replaces `shown`, in ms. */
