@@ -353,8 +353,11 @@ describe("changes of the members", () => {
   test("a device with the URL of a removed witness leaves the next one alone", async () => {
     const apart = await Apart.paired()
     const { desk, laptop, storage } = apart
-    await apart.meet()
+    // The desk keeps the only vote, because only a leader with the new URL gives that storage one.
+    await apart.open(desk)
     await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+    await apart.home.runFor(30_000)
+    expect(apart.votersOf(desk)).toEqual(["m0"])
     await apart.meet()
     apart.part()
     storage.haveOtherUrl.add(desk.member)
