@@ -10,7 +10,6 @@ import type { Exchange, ProviderSettings, RequestFormat } from "../../core/oauth
 import { errorCodeFor, discover, hintForErrorCode, type ServerMetadata } from "./metadata.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
 import { withConnectionHint } from "../http/proxy.ts"
-import { logDiscarded } from "../machine/log.ts"
 
 interface ServerReport {
   /** Null if the server has no metadata, and the token endpoint was configured instead. */
@@ -50,13 +49,8 @@ export async function probeServer(
   }
   // Ignore missing metadata, because that may be the reason why the token endpoint was configured.
   const metadata =
-    issuer === null ? null : await discover(issuer, { format, timeoutMs }).catch(noMetadata)
+    issuer === null ? null : await discover(issuer, { format, timeoutMs }).catch(() => null)
   return { metadata, tokenEndpoint, clock }
-}
-
-function noMetadata(error: unknown): null {
-  logDiscarded("cannot fetch the server's metadata", error)
-  return null
 }
 
 /**
@@ -98,14 +92,12 @@ export async function requestServerTime(
     if (clockOffsetOf(exchange) !== null) found = exchange
   }
   const discovery = issuer === null ? null : discover(issuer, { format, timeoutMs, seen })
-  const metadata = await discovery?.catch(noMetadata)
+  const metadata = await discovery?.catch(() => null)
   const endpoint = tokenEndpoint ?? metadata?.tokenEndpoint
   // The metadata may come from a cache, and then it says nothing about the time.
   if (found !== null || endpoint === undefined || signal.aborted) return found
   const startedAtMs = Date.now()
-  await sendSmallRequest(endpoint, {}, signal, { method: "HEAD" }).then(
-    (answer) => seen(answer, startedAtMs),
-    (error: unknown) => logDiscarded("cannot ask for the server's time", error),
-  )
+  const answer = await sendSmallRequest(endpoint, {}, signal, { method: "HEAD" }).catch(() => null)
+  if (answer !== null) seen(answer, startedAtMs)
   return found
 }
