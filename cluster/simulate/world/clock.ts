@@ -231,8 +231,8 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
     // Rounding must not wake a member slightly before its deadline, because it would then ask again
     // forever at the same moment. After months, a fixed step would be lost in the sum.
     while (localMs(worldMs) < timer.atMs) worldMs += Math.max(1e-6, worldMs * Number.EPSILON)
-    // A timer that is due at once only defers work, such as that of a message. A loop of such timers
-    // makes the time stand still, which the scheduler detects.
+    // A timer that is due at once only defers work, such as that of a message. A loop of such
+    // timers makes the time stand still, which the scheduler detects.
     const isWakeUp = timer.atMs > nowMs()
     timer.cancel = scheduler.schedule(worldMs, () => {
       timers.delete(timer)
