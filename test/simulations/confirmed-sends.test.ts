@@ -198,3 +198,43 @@ test("the failure of a read from before the network's return doesn't count", asy
   expect(await apart.getsToken(laptop)).toBe(true)
   expect(apart.harm).toEqual([])
 })
+
+test.each([
+  ["confirm", "never"],
+  ["confirm", "before"],
+  ["confirm", "afterwards"],
+  ["strict", "never"],
+] as const)(
+  "a %s resend waits for the holder's takeover without a quorum (reboot: %s)",
+  async (type, reboot) => {
+    const cluster = await Scenario.loggedIn({ policy: { type } })
+    const { network, server } = cluster.world
+    const holder = cluster.member(1)
+    await cluster.runFor(5_000)
+    server.setFaults({ outage: { status: 502 } })
+    cluster.demand(1)
+    await cluster.runFor(1_000)
+    network.partition([])
+    if (reboot === "before") holder.crashMachine()
+    else holder.crash()
+    await cluster.runFor(70 * MINUTE_MS)
+    holder.start()
+    await cluster.runFor(10_000)
+    await cluster.finish(cluster.at(1).takeOver(false))
+    await cluster.until("the takeover has left", () => server.counts.posts === 2)
+    await cluster.runFor(1_000)
+    server.setFaults({ outage: null })
+    if (reboot === "afterwards") {
+      holder.crashMachine()
+      holder.start()
+      await cluster.runFor(1_000)
+    }
+
+    network.heal()
+    cluster.demand(1)
+    await cluster.runFor(2 * MINUTE_MS)
+    expect(server.counts.posts).toBe(2)
+
+    await cluster.until("the resend has brought a pair", () => cluster.all("1.2"), 2 * MINUTE_MS)
+  },
+)

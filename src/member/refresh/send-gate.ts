@@ -5,6 +5,7 @@
  */
 
 import { invariant } from "../../core/base/assert.ts"
+import { toleratesReplay } from "../../core/oauth/policy.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { CauseCode, Outcome } from "../../core/oauth/types.ts"
 import type { Log } from "../../core/ports/log.ts"
@@ -26,6 +27,7 @@ import { allowedResendDelayMs } from "../../core/refresh/planner/resend-rules.ts
 import {
   CONFIRM_OPTIONAL_MS,
   CONFIRM_REQUIRED_MS,
+  REQUEST_LIFE_MS,
   RESEND_ASK_MS_MAX,
 } from "../../core/refresh/timings.ts"
 import {
@@ -227,8 +229,11 @@ function stateOf<Result>(
   const { fallback, hasLeader, hasStandby, peerCheck, stateMachine } = gate
   const { dead, provider } = stateMachine.planned()
   const { hasConsent, pair, lock } = attempt
+  const policy = provider?.settings.replayPolicy.type ?? null
+  const isInWindow = leftMs >= 0 && leftMs < Infinity
+  const isTooEarly = !isInWindow && !toleratesReplay(policy) && hasUnloggedRequest(gate, attempt)
   return {
-    policy: provider?.settings.replayPolicy.type ?? null,
+    policy,
     fallback,
     hasStandby: lock === null && hasStandby(),
     lock: lock === null ? "none" : lock.doubt === null ? "held" : "resend",
@@ -236,12 +241,30 @@ function stateOf<Result>(
     hasLeader: hasLeader(),
     isCurrent: isCurrent(gate, attempt),
     quorum: quorumOf(confirmation),
-    isInWindow: leftMs >= 0 && leftMs < Infinity,
+    isInWindow,
     isGrantDead: dead != null,
-    isPaused: attempt.isPaused() || leftMs < 0,
+    isPaused: attempt.isPaused() || leftMs < 0 || isTooEarly,
     journal: journalState(gate, attempt, history),
     peers: peerCheck.knowledge(pair, lock !== null, inquiry),
   }
+}
+
+/**
+ * A holder that restarts without a quorum doesn't know its lock, so it takes over without one. The
+ * log's times for a resend then omit that request. True while it may still arrive.
+ */
+function hasUnloggedRequest(
+  { isOver, server, worker }: SendGate,
+  { lock, pair }: Attempt<unknown>,
+): boolean {
+  if (lock?.doubt == null || isOver()) return false
+  const first = attemptKey(pair, lock.number, 1)
+  const takeover = attemptKey(pair, NO_LOCK, 1)
+  if (worker.latest(first) === 0 || worker.latest(takeover) !== 1) return false
+  // A request from before the last boot has no age, but is at least as old as that boot.
+  const takeoverAgoMs = worker.sentAgoMs?.(takeover) ?? server.read().uptimeMs
+  const firstAgoMs = worker.sentAgoMs?.(first) ?? Infinity
+  return takeoverAgoMs < Math.min(firstAgoMs, REQUEST_LIFE_MS)
 }
 
 function quorumOf(confirmation: Confirmation | null): SendState["quorum"] {

@@ -49,7 +49,7 @@ export interface SendState {
   readonly isGrantDead: boolean
   /**
    * The machine is about to sleep, a delayed resend may have missed its grace window, or the pair
-   * of a former cluster isn't carried over yet.
+   * of a former cluster isn't carried over yet. Or this member's own takeover may still arrive.
    */
   readonly isPaused: boolean
   readonly journal: JournalState
