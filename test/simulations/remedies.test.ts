@@ -35,6 +35,14 @@ test("a device that is removed during its revocation reports no false success", 
   expect(await runTrial(trial, observerWith())).toBeNull()
 })
 
+test("a leader that becomes a witness leaves the absent computer its vote", async () => {
+  const trial = parseTrial(
+    "the laptop lacks the storage, desk becomes a witness, 60000 ms, desk removes the storage",
+  )
+
+  expect(await runTrial(trial)).toBeNull()
+})
+
 test("the gate's trials are part of the search, and cover every scene", () => {
   const scenes = Object.keys(SCENES)
 
