@@ -43,6 +43,13 @@ test("a leader that becomes a witness leaves the absent computer its vote", asyn
   expect(await runTrial(trial)).toBeNull()
 })
 
+test.each([
+  "the laptop lacks the storage, desk refreshes, 200 ms, laptop revokes",
+  "the holder sleeps, laptop removes the storage, 60000 ms, laptop becomes a witness",
+])("the checkers raise no false alarm: %s", async (text) => {
+  expect(await runTrial(parseTrial(text))).toBeNull()
+})
+
 test("the gate's trials are part of the search, and cover every scene", () => {
   const scenes = Object.keys(SCENES)
 

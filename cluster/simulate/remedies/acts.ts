@@ -83,7 +83,8 @@ function retired({ device, effects, home }: Actor): void {
     const { epoch, pair: logged } = home.state(one)
     return isOlder({ epoch, generation: logged?.generation ?? 0 }, pair)
   }
-  if (replicas.filter((one) => one !== device.member).every(lacksIt))
+  // A witness stays on, and passes its log to the others.
+  if (replicas.filter((one) => one !== device.member || device.isOn).every(lacksIt))
     throw new Error(`${device.name} has retired with ${pair.refreshToken}, which no log has`)
 }
 

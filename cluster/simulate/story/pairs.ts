@@ -61,9 +61,13 @@ export class Pairs {
   /** Returns the refresh token of a login that a member has, and that the server would accept. */
   living(epoch: number = this.newest.epoch): string | undefined {
     const { server } = this.#checking.world()
+    return this.#lastOf(epoch, (token) => server.isCurrent(token))
+  }
+
+  #lastOf(epoch: number, matches: (refreshToken: string) => boolean): string | undefined {
     const recorded = this.#recorded.map((one) => [one.refreshToken, one] as const)
     return [...this.#committed, ...recorded].findLast(
-      ([token, version]) => version.epoch === epoch && server.isCurrent(token),
+      ([token, version]) => version.epoch === epoch && matches(token),
     )?.[0]
   }
 
@@ -131,7 +135,9 @@ export class Pairs {
 
   /** The user asks to revoke the login that is in use now. */
   disowns(): void {
-    this.#disowned.add(this.#checking.world().server.familyOf(this.living() ?? ""))
+    // While a response is on its way, no member has a token that works.
+    const token = this.living() ?? this.#lastOf(this.newest.epoch, () => true)
+    this.#disowned.add(this.#checking.world().server.familyOf(token ?? ""))
   }
 
   /** The member's disk was restored, so what it recorded since the image no longer counts. */
