@@ -102,6 +102,10 @@ async function restartAfter502(setup: Setup): Promise<number> {
   })
   const ms = await restart(setup, rejected)
   // After a resend, the next refresh of that login waits for the first request to time out.
-  await setup.laptop.call("login", await setup.server.mint())
+  await until("a new login", async () => {
+    // A login fails if it reaches the committer just as that exits.
+    const login = setup.laptop.call("login", await setup.server.mint())
+    return (await login.then(() => true, nullIfRetryable)) === true
+  })
   return ms
 }
