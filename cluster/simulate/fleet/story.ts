@@ -38,11 +38,24 @@ type Fault = (world: FleetWorld, random: Random) => void
 
 const anyOf = (world: FleetWorld, random: Random): FleetProcess => pick(random, world.processes)
 
+/**
+ * A partition cuts off the next lock holder and the store's primary, and the new primary lacks the
+ * last write. A lock is unsecured for one round trip, which faults at random times rarely hit.
+ */
+function failOverBeforeSecuring(world: FleetWorld): void {
+  world.beforeSecure = (holder) => {
+    world.beforeSecure = null
+    holder.reaches = false
+    world.store.restart(1)
+  }
+}
+
 const FAULTS: Readonly<Record<string, Fault>> = {
   crash: (world, random) => anyOf(world, random).crash(),
   "crash container": (world, random) => anyOf(world, random).crashContainer(),
   start: (world) => world.processes.forEach((process) => process.start()),
   failover: (world, random) => world.store.restart(randomIntBelow(random, 6)),
+  "failover before securing": failOverBeforeSecuring,
   eviction: (world) => world.store.evict(),
   "store away": (world) => world.store.reach(false),
   "store back": (world) => world.store.reach(true),
@@ -65,6 +78,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 const HIDING: readonly string[] = [
   "crash",
   "crash container",
+  "failover before securing",
   "notices lost",
   "store away",
   "store away for one",
@@ -72,6 +86,8 @@ const HIDING: readonly string[] = [
   "store slow",
 ]
 const EVICTIONS: readonly string[] = ["eviction"]
+/** These faults stall a refresh, which may hide other bugs. Only every third seed has them. */
+const AIMED: readonly string[] = ["failover before securing"]
 
 /**
  * No user consents to a second request, and there is no last resort. So every token that is sent
@@ -86,7 +102,7 @@ export async function runFleetSeed(seed: number): Promise<FleetReport> {
     isSpoolShared: seed % 2 === 0,
     lifetimeSeconds: 3_600,
   })
-  const left = random() < 0.7 ? EVICTIONS : HIDING
+  const left = [...(random() < 0.7 ? EVICTIONS : HIDING), ...(seed % 3 === 0 ? [] : AIMED)]
   const names = Object.keys(FAULTS).filter((name) => !left.includes(name))
   const violations: string[] = []
   const faults: Record<string, number> = {}
@@ -140,6 +156,7 @@ function use({ login }: FleetProcess): void {
 }
 
 async function recover(world: FleetWorld, look: () => void): Promise<void> {
+  world.beforeSecure = null
   world.setStore(NO_STORE_FAULTS)
   world.setRoute(NO_ROUTE_FAULTS)
   for (const process of world.processes) process.reaches = true

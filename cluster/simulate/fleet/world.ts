@@ -89,6 +89,8 @@ export class FleetWorld implements RequestWorld<Directory> {
   readonly directories: Directory[] = []
   readonly coming: Set<string> = new Set<string>()
   readonly lateMs: number = LATE_MS
+  /** Called when a process has written its claim, and is about to ask the store to secure it. */
+  beforeSecure: ((process: FleetProcess) => void) | null = null
   #route: RouteFaults = NO_ROUTE_FAULTS
   #faults: StoreFaults = NO_STORE_FAULTS
 
@@ -311,12 +313,14 @@ export class FleetProcess {
       read: (name) => ask(() => fleetStore.read(name)),
       swap: (name, from, bytes, tell) => ask(() => fleetStore.swap(name, from, bytes, tell)),
       notify: (name) => ask(async () => fleetStore.notify?.(name)),
-      secure: (name, revision) =>
-        ask(() =>
+      secure: (name, revision) => {
+        if (this.#life === life) this.#world.beforeSecure?.(this)
+        return ask(() =>
           this.#options.isCareless === true
             ? Promise.resolve(true)
             : fleetStore.secure(name, revision),
-        ),
+        )
+      },
       runId: () => ask(() => fleetStore.runId()),
       signs: (noted) => ask(async () => fleetStore.signs?.(noted) ?? null),
       watch: (changed, again) =>
