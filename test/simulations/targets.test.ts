@@ -4,6 +4,7 @@
 import { expect, test } from "vitest"
 import type { TokenTarget } from "../../src/core/oauth/targets.ts"
 import { tokenFor } from "../../src/core/ports/coordinator.ts"
+import { LOST_TARGETS, runLostTarget } from "../../cluster/simulate/lost-targets.ts"
 import { apiOf } from "../../cluster/simulate/world/server.ts"
 import {
   IGNORE_ALL,
@@ -99,6 +100,10 @@ test("a member that takes over a lost request repeats it exactly, whatever its o
 
   expect(sent.slice(0, 3)).toEqual([NOTES.resource, NOTES.resource, PHOTOS.resource])
   expect(cluster.world.server.counts.revoked).toBe(0)
+})
+
+test.each(LOST_TARGETS)("the holder's successor asks for the same API: %j", async (lost) => {
+  await expect(runLostTarget(lost)).resolves.toBeUndefined()
 })
 
 /**
