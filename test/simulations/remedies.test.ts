@@ -5,13 +5,14 @@ import { expect, test } from "vitest"
 
 import { liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { KEY_TRIALS } from "../../cluster/simulate/remedies/key-trials.ts"
-import { SCENES } from "../../cluster/simulate/remedies/scenes.ts"
+import { SCENES, setUp } from "../../cluster/simulate/remedies/scenes.ts"
 import {
   formatTrial,
   parseTrial,
   runTrial,
   trialsIn,
 } from "../../cluster/simulate/remedies/search.ts"
+import { MINUTE_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { returningHolder } from "../../cluster/simulate/story/returning-holder.ts"
 import { observerWith } from "../../cluster/simulate/story/tally.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
@@ -42,6 +43,24 @@ test("a leader that becomes a witness leaves the absent computer its vote", asyn
 
   expect(await runTrial(trial)).toBeNull()
 })
+
+test.each(["three computers vote", "a third computer has no vote"])(
+  "the storage stays usable after its last writer has become a witness: %s",
+  async (scene) => {
+    const { desk, home, laptop } = await setUp(SCENES[scene]!)
+    await home.refresh(desk)
+    home.world.network.heal()
+    await home.runFor(MINUTE_MS)
+
+    await home.finish(desk.application.session.becomeWitness())
+    await home.runFor(MINUTE_MS)
+    desk.losePower()
+    await home.runFor(MINUTE_MS)
+
+    await home.finish(laptop.application.session.getToken({ mode: "force" }))
+    expect(laptop.status().storageWitness).toBe("ok")
+  },
+)
 
 test.each([
   "the laptop lacks the storage, desk refreshes, 200 ms, laptop revokes",

@@ -180,6 +180,11 @@ export function hasSettingsSinceFailure({ lines }: AuditLog): boolean {
   return last?.what === "provider"
 }
 
+/** True if the member has become a witness, as far back as the audit log goes. */
+export function hasRenounced({ lines, older }: AuditLog, id: MemberId): boolean {
+  return auditRows([...older, ...lines]).some(({ by, what }) => what === "renounce" && by === id)
+}
+
 /** A line never changes, and the planner asks at every step. */
 const parsedLines = new WeakMap<AuditLogLine, AuditRow | null>()
 
