@@ -5,7 +5,7 @@ import { expect, test } from "vitest"
 
 import { liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { KEY_TRIALS } from "../../cluster/simulate/remedies/key-trials.ts"
-import { SCENES, setUp } from "../../cluster/simulate/remedies/scenes.ts"
+import { bringBack, SCENES, setUp } from "../../cluster/simulate/remedies/scenes.ts"
 import {
   formatTrial,
   parseTrial,
@@ -61,6 +61,30 @@ test.each(["three computers vote", "a third computer has no vote"])(
     expect(laptop.status().storageWitness).toBe("ok")
   },
 )
+
+test.each([
+  ["it", "three computers vote"],
+  ["the storage", "the laptop was off"],
+])("a witness's object is rejected once %s has no vote", async (_, scene) => {
+  const { desk, home, laptop } = await setUp(SCENES[scene]!)
+  const storage = home.world.storage!
+  await home.finish(desk.application.session.becomeWitness())
+  const signedByDesk = storage.object
+  home.world.network.heal()
+  await bringBack(home, laptop)
+  await home.refresh(laptop)
+  await home.runFor(MINUTE_MS)
+  desk.losePower()
+
+  storage.object = signedByDesk
+  laptop.sleep()
+  await home.runFor(MINUTE_MS)
+  laptop.wake()
+  home.use(laptop)
+  await home.runFor(MINUTE_MS)
+
+  expect(laptop.status().storageWitness).toBe("unreadable")
+})
 
 test.each([
   "the laptop lacks the storage, desk refreshes, 200 ms, laptop revokes",
