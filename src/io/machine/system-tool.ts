@@ -40,15 +40,16 @@ const SYSTEM_PATH = "/usr/sbin:/sbin"
  * because its input closes then, even if this process was killed.
  *
  * A shell's background job ignores Ctrl-C and Ctrl-\, so the shell has to survive them, or nothing
- * would end the job.
+ * would end the job. A job that has only just been forked still has the shell's handler for
+ * SIGTERM, which discards that signal, so it gets SIGKILL.
  */
 export function scriptUntilParentExits(command: string): string {
   return `trap '' INT QUIT
-trap 'kill $!' TERM HUP
+trap 'kill -s KILL $!' TERM HUP
 ${command} &
 exec >&-
 read -r _
-kill $!
+kill -s KILL $!
 wait`
 }
 

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
+import { text } from "node:stream/consumers"
 
 import { expect, onTestFinished, test } from "vitest"
 
@@ -24,4 +25,15 @@ test.runIf(isPosix).each([
   shell.stdin.on("error", () => {}).end()
 
   await expect(ended).resolves.toEqual([])
+})
+
+test.runIf(isPosix)("a watcher leaves no process behind if its parent ends at once", async () => {
+  const script = scriptUntilParentExits("sh -c 'sleep 5 >/dev/null; echo survived'")
+
+  // Not every start meets the moment between the job's fork and its exec.
+  const outputs = Array.from({ length: 20 }, () =>
+    text(spawn("sh", ["-c", script], { stdio: ["ignore", "pipe", "ignore"] }).stdout),
+  )
+
+  expect(await Promise.all(outputs)).not.toContain("survived\n")
 })
