@@ -81,6 +81,7 @@ export function spawnLineListener(
     stream.on("error", () => {})
   }
   createInterface({ input: child.stdout }).on("line", heard)
-  child.stdout.on("close", ended)
+  // A shell that outlived its job could later kill another process with the same id.
+  child.stdout.on("close", listener.end).on("close", ended)
   return listener
 }

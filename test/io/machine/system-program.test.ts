@@ -1,11 +1,15 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
+import { existsSync, mkdtempSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { text } from "node:stream/consumers"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { tryOrNull } from "../../../src/core/base/errors.ts"
-import { scriptUntilParentExits } from "../../../src/io/machine/system-tool.ts"
+import { scriptUntilParentExits, spawnLineListener } from "../../../src/io/machine/system-tool.ts"
+import { removeFolder } from "../../helpers/folders.ts"
 import { isPosix } from "../../helpers/portable.ts"
 
 test.runIf(isPosix).each([
@@ -36,4 +40,16 @@ test.runIf(isPosix)("a watcher leaves no process behind if its parent ends at on
   )
 
   expect(await Promise.all(outputs)).not.toContain("survived\n")
+})
+
+test.runIf(isPosix)("a watcher's shell ends together with its command", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-watcher-"))
+  onTestFinished(() => removeFolder(directory))
+  const env = { MARK: join(directory, "ended") }
+  const script = `${scriptUntilParentExits("true")}\nmkdir "$MARK"`
+
+  const listener = spawnLineListener("sh", ["-c", script], { env, heard: () => {} })
+  onTestFinished(() => listener.end())
+
+  await expect.poll(() => existsSync(env.MARK)).toBe(true)
 })
