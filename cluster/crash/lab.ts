@@ -12,6 +12,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
 
+import { COMMITTER_FILES } from "../../src/io/machine/committer-files.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
 import { attempts } from "../harness/journals.ts"
 import { Account } from "../nemesis/account.ts"
@@ -131,7 +132,7 @@ export class Lab {
   #litter(): string | null {
     const { path, ...files } = this.directory
     const names = Object.values(files).map((file) => String(file).slice(path.length + 1))
-    const known = [...names, ".gitignore"]
+    const known = [...names, ...COMMITTER_FILES, ".gitignore"]
     for (const name of readdirSync(path)) {
       if (!known.includes(name.replace(/-(?:wal|shm|journal)$/, "")))
         return `${name} was left behind`

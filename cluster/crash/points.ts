@@ -5,7 +5,7 @@
 
 import { pick } from "../simulate/world/pick.ts"
 import type { Random } from "../../src/core/base/random.ts"
-import { servantsOf } from "../processes.ts"
+import { endProcess, servantsOf } from "../processes.ts"
 import type { Lab } from "./lab.ts"
 import { type Call, type Fault, runTraced } from "./strace.ts"
 
@@ -83,7 +83,7 @@ async function hit(lab: Lab, series: Series, fault: Fault, tally: Tally): Promis
   const ran = await runTraced(lab.args("token", "--force", "--timeout", "5"), { fault })
   const { code, stdout, struck } = ran
   if (series.withRefreshWorker) {
-    for (const { pid } of servantsOf(lab.directory.courierDb)) process.kill(pid, "SIGKILL")
+    for (const { pid } of servantsOf(lab.directory.courierDb)) endProcess(pid)
   }
   lab.heard(code, stdout)
   const isKill = series.what === "signal=KILL"

@@ -16,7 +16,7 @@ import { sqliteStorage } from "../../src/io/storage/sqlite.ts"
 import { decodeState } from "../../src/io/wire/entries.ts"
 import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
 import { attempts } from "../harness/journals.ts"
-import { servantsOf } from "../processes.ts"
+import { processesRunning, servantsOf } from "../processes.ts"
 import type { Lab } from "./lab.ts"
 import { type Call, runTraced } from "./strace.ts"
 
@@ -72,7 +72,8 @@ export async function recordRefresh(lab: Lab, root: string): Promise<RecordedRef
  */
 async function waitUntilUnused(journalPath: string): Promise<void> {
   const untilMs = performance.now() + UNUSED_WAIT_MS
-  while (servantsOf(journalPath).length > 0) {
+  // A committer that is still starting hasn't opened the journal, but its arguments name the profile.
+  while (servantsOf(journalPath).length + processesRunning(dirname(journalPath)).length > 0) {
     if (performance.now() > untilMs) throw new Error("a process still uses the profile")
     await pause(50)
   }

@@ -1,11 +1,10 @@
 // Runs `npm run crash` at a few points, and checks that it would notice a disk that keeps less than
 // it has promised.
 
-import { execFile } from "node:child_process"
+import { spawnSync } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { promisify } from "node:util"
 
 import { expect, onTestFinished, test } from "vitest"
 
@@ -20,9 +19,13 @@ test(
   { timeout: 180_000 },
   async () => {
     const args = [CRASH, "--sample", "1", "--seed", "4"]
-    const { stdout } = await promisify(execFile)(process.execPath, args)
+    const { status, stderr, stdout } = spawnSync(process.execPath, args, {
+      encoding: "utf8",
+      timeout: 170_000,
+    })
 
-    expect(stdout).toContain("nothing was lost")
+    expect(stdout + stderr).toContain("nothing was lost")
+    expect(status).toBe(0)
   },
 )
 
