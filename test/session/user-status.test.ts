@@ -29,6 +29,16 @@ test("an election doesn't replace the cause on the screen, but a lasting loss of
   ])
 })
 
+test("an election just before the cause is first named doesn't become that cause", () => {
+  const busy = { cause: "http_503", quorum: true }
+  const lost = { cause: "no_quorum", noQuorumSince: 13_800 }
+
+  expect(shown([0, busy], [5, busy], [13.8, lost], [14, lost], [14.3, busy]).slice(3)).toEqual([
+    "connecting http_503",
+    "connecting http_503",
+  ])
+})
+
 const alone = { cause: "no_quorum" }
 
 test.each<[Partial<ClusterStatus>, number]>([

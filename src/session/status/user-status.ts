@@ -154,8 +154,7 @@ function hasBegunAgain(shown: ClusterStatus, next: ClusterStatus): boolean {
 function replacesAfterMs(shown: ClusterStatus, next: ClusterStatus): number {
   // A member whose disk is full is opened again and again.
   if (shown.cause === "store_full" && GAP_MS.has(next.cause)) return EXPLAIN_MS
-  const isRead = isBanner(shown) && shown.waitLength !== "brief"
-  if (!isRead || !isBanner(next) || isSameStage(shown, next)) return 0
+  if (!isBanner(shown) || !isBanner(next) || isSameStage(shown, next)) return 0
   // That a call has failed makes no cause certain.
   if (!mayPassByItself({ ...next, standby: undefined })) return 0
   // `token_pending` explains nothing, and a request to log in that is withdrawn may do harm.
