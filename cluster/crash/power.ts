@@ -72,7 +72,8 @@ export async function recordRefresh(lab: Lab, root: string): Promise<RecordedRef
  */
 async function waitUntilUnused(journalPath: string): Promise<void> {
   const untilMs = performance.now() + UNUSED_WAIT_MS
-  // A committer that is still starting hasn't opened the journal, but its arguments name the profile.
+  // A committer that is still starting hasn't opened the journal, but its arguments name the
+  // profile.
   while (servantsOf(journalPath).length + processesRunning(dirname(journalPath)).length > 0) {
     if (performance.now() > untilMs) throw new Error("a process still uses the profile")
     await pause(50)
