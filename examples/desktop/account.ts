@@ -83,7 +83,7 @@ export class Account {
     try {
       const signal = AbortSignal.timeout(CALL_TIMEOUT_MS)
       const response = await this.session.fetch(this.#options.api, { signal })
-      await response.body?.cancel()
+      void response.body?.cancel().catch(() => {})
       this.#update({ call: { atMs: Date.now(), outcome: response.status } })
     } catch (error) {
       this.#update({ call: { atMs: Date.now(), outcome: describeError(error) } })

@@ -6,6 +6,7 @@
 
 import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.js"
 
+import { discardBody } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import { isQuorateError } from "#base/errors"
 import { readTokens } from "#oauth/answers/tokens"
@@ -130,7 +131,7 @@ function fetchAgain(
     if (response.status !== 401 || refused === undefined || !isOurs(refused)) return response
     const next = await orLogin(rejected.replace(refused))
     if (next === undefined || next.accessToken === refused) return response
-    await response.body?.cancel()
+    discardBody(response)
     headers.set("authorization", `Bearer ${next.accessToken}`)
     return fetch(input, { ...init, headers })
   }

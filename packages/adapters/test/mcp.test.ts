@@ -11,6 +11,7 @@ import { expect, test } from "vitest"
 
 import { authProvider } from "../src/mcp-client.ts"
 import { transportAuth } from "../src/mcp-sdk.ts"
+import { cloneEachResponse } from "../../../test/helpers/cloning-fetch.ts"
 import { mockedServer } from "../../../test/helpers/mocked-server.ts"
 import { directory, loggedIn, open, server } from "../../../test/session/profiles.ts"
 import { visit } from "../../../test/process/cli/person.ts"
@@ -96,6 +97,19 @@ test("the MCP adapter (SDK 1) refreshes once for five rejected calls, and never 
     "expires_in",
     "scope",
   ])
+})
+
+test("the MCP adapter (SDK 1) repeats a request although a wrapper has cloned its 401", async () => {
+  const { session } = await loggedIn(await server())
+  const statuses = [401, 200]
+  const target = await api({
+    answer: (_, response) => response.writeHead(statuses.shift() ?? 500).end("unread"),
+  })
+  const auth = transportAuth(session, new OwnProvider(target.url))
+  const headers = { authorization: `Bearer ${(await auth.authProvider.tokens())?.access_token}` }
+  cloneEachResponse()
+
+  expect((await auth.fetch(target.url, { headers })).status).toBe(200)
 })
 
 test("the MCP adapter (SDK 1) shows no token to a server that rejects the application's own credentials", async () => {

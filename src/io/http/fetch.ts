@@ -32,7 +32,7 @@ export function fetchWith(
       canRepeat &&
       wantsNewDpopProof(token, response.status, response.headers.get("www-authenticate"))
     ) {
-      await response.body?.cancel()
+      discardBody(response)
       response = await sendWithToken(copy(), init, token, response)
     }
     const replace = async (used: TokenToSend, refused: Response): Promise<TokenToSend | null> => {
@@ -43,7 +43,7 @@ export function fetchWith(
         return used
       })
       if (!canRepeat || next.accessToken === used.accessToken) return null
-      await refused.body?.cancel()
+      discardBody(refused)
       return next
     }
     const second = response.status === 401 ? await replace(token, response) : null
@@ -53,6 +53,14 @@ export function fetchWith(
     const third = response.status === 401 ? await replace(second, response) : null
     return third === null ? response : sendWithToken(input, init, third)
   }
+}
+
+/**
+ * Frees the connection of a response that nobody will read. Doesn't wait for that: if a wrapper of
+ * `fetch` has cloned the response, `cancel` resolves only when the clone is read or cancelled too.
+ */
+export function discardBody({ body }: Response): void {
+  void body?.cancel().catch(() => {})
 }
 
 /** Returns a copy, because several callers may get the same error. */

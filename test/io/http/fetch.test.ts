@@ -6,7 +6,10 @@ import type { AddressInfo } from "node:net"
 
 import { expect, onTestFinished, test } from "vitest"
 
+import { serve } from "../../../packages/adapters/test/api.ts"
+import { bound } from "../../../src/io/http/authorization.ts"
 import { fetchWith } from "../../../src/io/http/fetch.ts"
+import { cloneEachResponse } from "../../helpers/cloning-fetch.ts"
 
 test("an upload that cannot be sent again gets the API's own response, also when the refresh fails", async () => {
   const api = createServer((request, response) => {
@@ -59,3 +62,20 @@ test.for([
 
   expect({ sent, status }).toEqual({ sent: story.sent, status: story.status })
 })
+
+test.for(["invalid_token", "use_dpop_nonce"])(
+  "a request is repeated after %s although a wrapper has cloned the response",
+  async (error) => {
+    cloneEachResponse()
+    const statuses = [401, 200]
+    const url = await serve((_, response) => {
+      const challenge = { "www-authenticate": `DPoP error="${error}"` }
+      response.writeHead(statuses.shift() ?? 500, challenge).end("unread")
+    })
+    const prover = { proof: () => "proof", rememberNonce: () => {} }
+    const getToken = async ({ rejected }: { readonly rejected?: string }) =>
+      bound({ accessToken: rejected === undefined ? "old" : "new", tokenType: "DPoP" }, prover)
+
+    expect((await fetchWith({ getToken })(url)).status).toBe(200)
+  },
+)
