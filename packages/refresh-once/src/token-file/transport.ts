@@ -1,6 +1,7 @@
 /**
- * Decides how `refreshFile` reaches the server. The certificate is always checked, and no redirect
- * leads to another origin.
+ * Decides how `refreshFile` reaches the server: by its own connection, which always checks the
+ * certificate, or by a `fetch` that the application has customized, with that one's checks and
+ * retries. No redirect leads to another origin.
  */
 
 import { isLoopback } from "../../../../src/core/oauth/loopback.ts"
@@ -14,7 +15,9 @@ import type { RefreshFileOptions } from "./types.ts"
 
 export function transportFor(url: string, options: RefreshFileOptions): Transport {
   const { fetch: own = fetch, proxy = proxyOf(url), sender } = options
-  const reason = sender === undefined ? describeCustomFetch(own) : null
+  // The global `fetch` would go around the named proxy, which tunnels only TLS.
+  const needsProxy = Boolean(options.proxy) && !options.fetch && /^https:/i.test(url)
+  const reason = sender === undefined && !needsProxy ? describeCustomFetch(own) : null
   if (reason === null)
     return {
       fetch: withSameOriginRedirect(directFetch(proxy)),

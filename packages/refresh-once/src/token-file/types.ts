@@ -89,7 +89,9 @@ export interface RefreshFileOptions extends TokenServer {
   /** Needed only if the file's field names or time format aren't recognised. */
   readonly fields?: TokenFields | undefined
   /**
-   * The proxy URL, for applications that read the proxy environment variables themselves.
+   * The proxy for `https:` URLs, for applications that read the proxy environment variables
+   * themselves. It wins over a global dispatcher or a wrapped global `fetch`, whose certificates
+   * then don't apply, but not over the option `fetch`.
    *
    * @defaultValue the proxy that Node uses for the application's other requests
    */

@@ -289,9 +289,8 @@ test("a test of a tool needs no server: its fetch gives the response", async () 
   expect(tokens).toMatchObject({ access_token: "new", refresh_token: "newer", user_id: "ada" })
 })
 
-test("a refresh goes through the proxy that the tool names", async () => {
-  const { file, logIn } = await tool()
-  await logIn()
+/** A proxy that refuses every tunnel, and the options that name it. */
+async function refusingProxy(): Promise<{ asked: string[]; options: RefreshFileOptions }> {
   const asked: string[] = []
   const proxy = createServer().on("connect", (request, socket) => {
     asked.push(`${request.url} ${request.headers["proxy-authorization"]}`)
@@ -300,15 +299,64 @@ test("a refresh goes through the proxy that the tool names", async () => {
   await once(proxy.listen(0, "127.0.0.1"), "listening")
   onTestFinished(() => void proxy.close())
   const { port } = proxy.address() as AddressInfo
+  const server = { issuer: "https://login.example", clientId: "my-tool" }
+  return { asked, options: { ...server, proxy: `http://ada:secret@127.0.0.1:${port}` } }
+}
 
-  const refused = refreshFile(file, {
-    tokenEndpoint: "https://login.example/token",
-    clientId: "my-tool",
-    proxy: `http://ada:secret@127.0.0.1:${port}`,
-  })
+const NEW_TOKENS = { access_token: "new", refresh_token: "newer", expires_in: 3_600 }
+const TOKEN_ENDPOINT = { tokenEndpoint: "https://login.example/token" }
 
-  expect(await failure(refused)).toEqual(["NO_VALID_TOKEN", "PROXY_AUTH"])
-  expect(asked).toEqual([`login.example:443 Basic ${btoa("ada:secret")}`])
+/** What an application may have done to the global `fetch`. */
+const CUSTOMIZATIONS: Readonly<Record<string, () => void>> = {
+  "Node's own fetch": () => {},
+  "a wrapped fetch": () => void vi.stubGlobal("fetch", async () => Response.json(NEW_TOKENS)),
+  "a global dispatcher": () => {
+    const dispatch = (): never => {
+      throw new Error("the dispatcher was used")
+    }
+    // Node defines its dispatcher when it first loads `fetch`, and allows only an assignment.
+    void new Headers()
+    const names = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
+    for (const name of names.filter((one) => one in globalThis)) {
+      const before: unknown = Reflect.get(globalThis, name)
+      Reflect.set(globalThis, name, { dispatch })
+      onTestFinished(() => void Reflect.set(globalThis, name, before))
+    }
+  },
+}
+
+test.for(Object.entries(CUSTOMIZATIONS))(
+  "the metadata and the refresh go through the proxy that the tool names, beside %s",
+  async ([, customize]) => {
+    const { file, logIn } = await tool()
+    await logIn()
+    const { asked, options } = await refusingProxy()
+    onTestFinished(() => void vi.unstubAllGlobals())
+    customize()
+
+    for (const endpoint of [{}, TOKEN_ENDPOINT]) {
+      const refused = refreshFile(file, { ...options, ...endpoint })
+
+      expect(await failure(refused)).toEqual(["NO_VALID_TOKEN", "PROXY_AUTH"])
+      expect(asked.splice(0)).toEqual([`login.example:443 Basic ${btoa("ada:secret")}`])
+    }
+  },
+)
+
+test("the option `fetch` wins over `proxy`, and a wrapped global fetch sends if there is no proxy", async () => {
+  const { file, logIn } = await tool()
+  const { asked, options } = await refusingProxy()
+  const own = vi.fn<() => Promise<Response>>(async () => Response.json(NEW_TOKENS))
+  await logIn()
+  await refreshFile(file, { ...options, ...TOKEN_ENDPOINT, fetch: own })
+
+  await logIn()
+  vi.stubGlobal("fetch", own)
+  onTestFinished(() => void vi.unstubAllGlobals())
+  await refreshFile(file, { ...options, ...TOKEN_ENDPOINT, proxy: undefined })
+
+  expect(own).toHaveBeenCalledTimes(2)
+  expect(asked).toEqual([])
 })
 
 test("a login that the session doesn't take stays in the file, and one that comes meanwhile is handed over", async () => {
