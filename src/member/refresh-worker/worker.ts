@@ -69,6 +69,11 @@ const WRITE_RETRY_MS_MAX = 5_000
  */
 const SUCCESSOR_MS = 1_000
 const LOOK_MS = 25
+/**
+ * These are meant for the application. A supervisor sends them to its whole process tree for a
+ * restart: pm2 sends SIGINT, and nodemon SIGUSR2.
+ */
+const IGNORED_SIGNALS = ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE", "SIGUSR2"] as const
 
 interface RefreshWorkerFiles {
   readonly setup: RefreshWorkerSetup
@@ -121,9 +126,7 @@ class RefreshWorkerLoop {
   }
 
   start(): void {
-    for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE"] as const) {
-      process.on(signal, () => {})
-    }
+    for (const signal of IGNORED_SIGNALS) process.on(signal, () => {})
     // A shutdown of the machine doesn't have to wait for a refresh worker without work.
     process.on("SIGTERM", () => {
       this.#hadSigterm = true

@@ -123,14 +123,14 @@ test(
 )
 
 test(
-  "a working refresh worker ignores the signals of a closing terminal",
+  "a working refresh worker ignores the signals of a closing terminal and of a supervisor",
   { tags: "long" },
   async () => {
     const at = await startServer(HOLD_ANSWERS)
     const { host: primary } = await primaryDuringRequest(at)
     const [worker] = refreshWorkersOf(primary.process.pid)
 
-    for (const name of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGTERM"] as const) {
+    for (const name of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGTERM", "SIGUSR2"] as const) {
       process.kill(worker!.pid, name)
     }
     letAnswer(at.server)

@@ -31,7 +31,8 @@ export interface ReceivedJob extends SenderJob, Network {
 }
 
 export async function main(job: ReceivedJob): Promise<void> {
-  for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE", "SIGTERM"])
+  // nodemon sends SIGUSR2 to the application's whole process tree.
+  for (const signal of ["SIGINT", "SIGHUP", "SIGQUIT", "SIGPIPE", "SIGTERM", "SIGUSR2"])
     process.on(signal, () => {})
   const { authorities, connectAttemptMs, direct } = job
   if (connectAttemptMs) net.setDefaultAutoSelectFamilyAttemptTimeout?.(connectAttemptMs)

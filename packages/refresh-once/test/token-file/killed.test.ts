@@ -35,6 +35,19 @@ test.each(["SIGKILL", "SIGINT"] as const)(
   },
 )
 
+test.runIf(hasProc)("nodemon's signal to the tool and its sender loses nothing", async () => {
+  const { as, file, logIn, options, rotated, run } = await tool({ delayAfterCommitMs: Infinity })
+  const old = await logIn()
+  const { output } = run()
+  await rotated(1)
+  for (const pid of lockHolders(file)) process.kill(pid, "SIGUSR2")
+  await output
+  as.knobs.delayAfterCommitMs = 0
+
+  expect((await refreshFile(file, options)).refresh_token).not.toBe(old)
+  expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
+
 test(
   "eight commands, of which some are killed at any moment, never send a refresh token twice",
   { tags: "full" },
