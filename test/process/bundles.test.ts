@@ -60,6 +60,20 @@ const ENTRY = `
   if (!process.env.ALONE) await runProgram()
   await import("./main.mjs")
 `
+/** Refreshes twice, and closes its session when its input ends. */
+const CLOSES_DURING_REFRESH = `
+  import "./settings.mjs"
+  import { openSession } from "quorate"
+  import { runProgram } from "quorate/program"
+
+  await runProgram()
+  const session = await openSession({ profile: process.env.QUORATE_PROFILE })
+  await session.getToken({ mode: "force" })
+  session.getToken({ mode: "force" }).catch(() => {})
+  await process.stdin.toArray()
+  process.stdout.write(session.status().courier)
+  await session.close()
+`
 const WITH_SAFE_STORAGE = `
   import { openSession } from "quorate"
   import { safeStorageKey } from "quorate/electron"
@@ -255,6 +269,28 @@ test.for(["the system's Node", "its own Node"])(
     expect(output).toBe("2 process")
   },
 )
+
+test("a bundle that can't start as the worker warns once that it has no committer, and close() finishes its refresh", async () => {
+  const to = place("hoisted")
+  // esbuild puts an external import above `runProgram`, and the worker lacks this variable.
+  writeFileSync(join(to, "settings.mjs"), `if (!process.env.DATABASE) throw new Error("missing")`)
+  writeFileSync(join(source, "closing.mjs"), CLOSES_DURING_REFRESH)
+  const main = join(to, "main.mjs")
+  byEsbuild("closing.mjs", "--format=esm", "--external:./settings.mjs", `--outfile=${main}`)
+  const one = await lab({ delayAfterCommitMs: 500 })
+  await one.loggedIn()
+  one.command = [process.execPath, main]
+  one.environment = { DATABASE: "notes" }
+
+  const started = one.start()
+  await vi.waitFor(() => expect(one.server.counters().posts).toBe(2))
+  started.process.stdin?.end()
+  const { stderr, stdout } = await started.ended
+
+  expect(stdout + shortened(stderr)).toBe("process, no committer")
+  expect(stderr).toContain("exit code 1")
+  expect(existsSync(join(one.profile, "refreshing"))).toBe(false)
+})
 
 test("a bundle that an editor loads into its own process keeps its login if it is killed during a refresh, although it calls runProgram", async () => {
   const to = place("editor")

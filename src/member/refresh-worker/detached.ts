@@ -35,6 +35,7 @@ import {
 } from "./pipe-messages.ts"
 import {
   dependsOnFuse,
+  noteWorkerFallback,
   refreshWorkerArguments,
   startDetached,
   takePrestartedWorker,
@@ -266,7 +267,10 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
       const worker = this.#start(program)
       if (worker === null) return null
       const isReady = await withTimeoutOrNull(clock, READY_TIMEOUT_MS, worker.ready)
-      if (isReady === true && !worker.isOver) return worker
+      if (isReady === true && !worker.isOver) {
+        if (program !== this.#program) this.#fellBack(cause)
+        return worker
+      }
       // Another caller may already have started the next one.
       if (this.#newestProcess === worker) this.#newestProcess = null
       worker.abandon()
@@ -276,6 +280,16 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     }
     this.#failed(cause ?? `not ready after ${READY_TIMEOUT_MS / 1_000} s`)
     return null
+  }
+
+  /** The worker's text contains no committer. */
+  #fellBack(cause: string | null): void {
+    if (this.#options.committer.length === 0) return
+    noteWorkerFallback()
+    warnOnce(
+      `The refresh worker's program failed to start (${cause ?? "not ready"}). Its fallback has no committer, so after a crash during a refresh, other devices wait until the application starts again. Check that the application's files still exist and aren't in an archive, and that a bundle's imports load without the application's environment variables.`,
+      "QUORATE_PACKAGING",
+    )
   }
 
   #failed(cause: string): void {

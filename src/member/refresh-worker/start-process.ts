@@ -65,6 +65,18 @@ export function workerTextArguments(): readonly string[] | null {
   return programText !== "" && canStartChildPrograms() ? [FROM_STDIN] : null
 }
 
+let hasFallenBack = false
+
+/** Notes that the worker ran from its text, because its own program didn't start. */
+export function noteWorkerFallback(): void {
+  hasFallenBack = true
+}
+
+/** True if no committer can be relied on, because it would start like the program that failed. */
+export function usesWorkerFallback(): boolean {
+  return hasFallenBack
+}
+
 /** True if the refresh worker starts only while Electron's fuse `runAsNode` is on. */
 export function dependsOnFuse(): boolean {
   const isMain = isElectron() && Reflect.get(process, "type") === "browser"

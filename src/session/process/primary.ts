@@ -22,6 +22,7 @@ import { sqliteStorage } from "../../io/storage/sqlite.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
 import { PrimaryTickets } from "../invite/primary-tickets.ts"
 import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.ts"
+import { usesWorkerFallback } from "../../member/refresh-worker/start-process.ts"
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
 import { readRecord } from "../profile/settings.ts"
 import { assertKnownClient } from "../profile/known-client.ts"
@@ -184,7 +185,7 @@ async function serve(
 /** True if `close()` can't leave a refresh to a committer. */
 function mustFinishRefresh(coordinator: MemberCoordinator, { atRest }: Profile): boolean {
   // Electron may quit for an installer, which kills every process in the application's folder.
-  if (isElectron() || packagingProblem() !== null) return true
+  if (isElectron() || packagingProblem() !== null || usesWorkerFallback()) return true
   return coordinator.status().courier === "inline" || atRest.exportKey === undefined
 }
 
