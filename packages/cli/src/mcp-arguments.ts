@@ -4,6 +4,7 @@
  * arguments are accepted without effect, and which are rejected with an alternative.
  */
 
+import { hideQuery } from "#base/shown-url"
 import { shellWord } from "#base/typed"
 import { isJsonObject, parseJson } from "#oauth/json"
 import { isLoopback } from "#oauth/loopback"
@@ -123,7 +124,7 @@ export function parseMcpArguments(
   const isSafe = url.protocol === "https:" || isLoopback(url.hostname)
   if (!isSafe && typed.allowHttp !== true) {
     throw cliUsageError(
-      `${address} is not encrypted`,
+      `${hideQuery(address)} is not encrypted`,
       "use https:, or --allow-http with a --header",
     )
   }

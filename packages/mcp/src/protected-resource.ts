@@ -11,7 +11,8 @@ import {
   WWWAuthenticateChallengeError,
 } from "oauth4webapi"
 
-import { quote, refusedError, retryableError } from "#base/errors"
+import { refusedError, retryableError } from "#base/errors"
+import { quoteUrl } from "#base/shown-url"
 import { isJsonObject, parseJson } from "#oauth/json"
 import { errorCodeFor } from "#internal/io/oauth/metadata"
 import { sendSmallRequest } from "#http/small-request"
@@ -102,7 +103,7 @@ async function documentAt(
     return answer.status === 200 && isJsonObject(document) ? document : null
   } catch (error) {
     signal?.throwIfAborted()
-    const message = `${quote(api.origin)} cannot be reached (${errorCodeFor(error)})`
+    const message = `${quoteUrl(api.origin)} cannot be reached (${errorCodeFor(error)})`
     throw retryableError("DISCOVERY_FAILED", message, "Check the address and the network.")
   }
 }
@@ -111,7 +112,7 @@ function checkDocument(document: Readonly<Record<string, unknown>>, url: URL): P
   const { authorization_servers: servers, resource, scopes_supported: scopes } = document
   const named = typeof resource === "string" ? resource : canonicalName(url)
   if (!isOwnName(named, url)) {
-    const message = `${quote(url.href)} identifies itself as ${quote(named)}`
+    const message = `${quoteUrl(url.href)} identifies itself as ${quoteUrl(named)}`
     throw refusedError(
       "LOGIN_FAILED",
       message,
@@ -125,7 +126,7 @@ function checkDocument(document: Readonly<Record<string, unknown>>, url: URL): P
   const issuer =
     texts(servers).find((server) => isEndpointAllowedForIssuer(url.href, server)) ?? null
   if (issuer === null && first !== null) {
-    const message = `${quote(url.href)} sends users to ${quote(first)} to log in, which isn't a secure address`
+    const message = `${quoteUrl(url.href)} sends users to ${quoteUrl(first)} to log in, which isn't a secure address`
     throw refusedError("LOGIN_FAILED", message, "Ask the API's operator to use an https: address.")
   }
   return { resource: named, issuer, scopes: texts(scopes), isBound }

@@ -5,7 +5,8 @@
  */
 
 import { type ClockOffset, clockOffsetOf } from "../../core/oauth/answers/headers.ts"
-import { QuorateError, quote } from "../../core/base/errors.ts"
+import { QuorateError } from "../../core/base/errors.ts"
+import { quoteUrl } from "../../core/base/shown-url.ts"
 import type { Exchange, ProviderSettings, RequestFormat } from "../../core/oauth/types.ts"
 import { errorCodeFor, discover, hintForErrorCode, type ServerMetadata } from "./metadata.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
@@ -43,7 +44,7 @@ export async function probeServer(
     seen(await sendSmallRequest(tokenEndpoint, {}, signal, { method: "HEAD" }), startedAtMs)
   } catch (error) {
     const code = errorCodeFor(error)
-    const message = `the token endpoint ${quote(tokenEndpoint)} cannot be reached (${code})`
+    const message = `the token endpoint ${quoteUrl(tokenEndpoint)} cannot be reached (${code})`
     const hint = hintForErrorCode(code) ?? withConnectionHint("Check the network.", code)
     throw new QuorateError("DISCOVERY_FAILED", "retryable", message, { hint, statusCause: code })
   }

@@ -4,6 +4,7 @@
  */
 
 import { quote, usageError, type QuorateError } from "../../core/base/errors.ts"
+import { quoteUrl } from "../../core/base/shown-url.ts"
 import { clientNotConfiguredError } from "../../core/status/permissions.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type {
@@ -32,12 +33,12 @@ export function providerMismatch(
   wanted: ClientIdentity,
 ): QuorateError {
   const saved = Object.entries(identityOf(known)).flatMap(([name, value]) =>
-    value === null ? [] : [`${name} ${quote(value, 256)}`],
+    value === null ? [] : [`${name} ${name === "clientId" ? quote(value, 256) : quoteUrl(value)}`],
   )
   return usageError(
     "PROVIDER_MISMATCH",
     `${what} was set up with another ${differingIdentity(known, wanted) ?? "provider"}: it has ${saved.join(", ")}`,
-    "to move to the new one, name exactly these in the option `provider.replaces` of `openSession`. Otherwise use the same ones, or another `profile`",
+    "to move to the new one, name exactly these, with any query that `?...` hides, in the option `provider.replaces` of `openSession`. Otherwise use the same ones, or another `profile`",
   )
 }
 

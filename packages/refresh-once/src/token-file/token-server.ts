@@ -3,7 +3,8 @@
  * `refresh.ts` sends it.
  */
 
-import { QuorateError, quote } from "../../../../src/core/base/errors.ts"
+import { QuorateError } from "../../../../src/core/base/errors.ts"
+import { quoteUrl } from "../../../../src/core/base/shown-url.ts"
 import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
 import { formAsJson, formatHeaders, formatsFor } from "../../../../src/core/oauth/request-format.ts"
 import type { ClientAuthentication, RequestFormat } from "../../../../src/core/oauth/types.ts"
@@ -111,7 +112,7 @@ export function serverUnreachable(cause: string): QuorateError {
 }
 
 function noEndpoint(issuer: string, cause: string): QuorateError {
-  const message = `the metadata of ${quote(issuer, 256)} cannot be used (${cause})`
+  const message = `the metadata of ${quoteUrl(issuer)} cannot be used (${cause})`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
     hint: "check `issuer` and `headers`, or give `tokenEndpoint`",
     statusCause: cause,

@@ -3,6 +3,7 @@
  */
 
 import { refusedError, loginError } from "#base/errors"
+import { hideQuery } from "#base/shown-url"
 import {
   endUnusedLogins,
   logIn,
@@ -91,7 +92,7 @@ export function loginFor(wanted: RemoteLoginOptions): RemoteLogin {
   const found = remoteLogins().find(({ folder }) => folder.directory === directory)
   if (found !== undefined) return found
   const hint = `run: ${mcpLoginCommandText("login", wanted)}`
-  throw loginError("LOGIN_REQUIRED", `there is no login for ${wanted.url}`, hint)
+  throw loginError("LOGIN_REQUIRED", `there is no login for ${hideQuery(wanted.url)}`, hint)
 }
 
 const ANSWER: Readonly<Record<Exclude<LoginResult, "busy">, string>> = {
@@ -195,7 +196,7 @@ export function loginsAt(address: string, account: string | undefined): readonly
   if (found.length > 0) return found
   throw loginError(
     "LOGIN_REQUIRED",
-    `there is no login for ${address}`,
+    `there is no login for ${hideQuery(address)}`,
     `run: ${mcpLoginCommandText("login", { url: address, account })}`,
   )
 }

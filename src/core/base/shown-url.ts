@@ -1,0 +1,12 @@
+/** Prepares URLs for messages. An endpoint's query may contain a key, as at Azure Functions. */
+
+import { quote } from "./errors.ts"
+
+/** Replaces the query with `?...`. Also takes a text that isn't a valid URL. */
+export function hideQuery(url: string): string {
+  return url.replace(/\?.*/s, "?...")
+}
+
+export function quoteUrl(url: string): string {
+  return quote(hideQuery(url), 256)
+}
