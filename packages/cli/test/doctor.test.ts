@@ -11,9 +11,12 @@ import {
   releasesCheck,
 } from "../src/doctor/login.ts"
 import { statusText } from "../src/terminal/status-text.ts"
-import { clockCheck } from "../src/doctor/server.ts"
+import { checkServer, clockCheck } from "../src/doctor/server.ts"
+import { freePort } from "../../../cluster/free-port.ts"
 import { keychainAsks } from "../../../src/io/machine/keys/keychain.ts"
 import { SETTLED } from "./samples.ts"
+import { mockedServer } from "../../../test/helpers/mocked-server.ts"
+import { settingsOf } from "../../../test/io/oauth/attempts.ts"
 import { isPosix, pretend } from "../../../test/helpers/portable.ts"
 
 const plain = (_: string, text: string): string => text
@@ -174,3 +177,32 @@ test.each([
       expect(text.includes("Privacy & Security > Local Network")).toBe(isNamed)
   },
 )
+
+test.for([
+  { path: "/realms/prod", warnings: [expect.stringContaining("a new one is rejected")] },
+  { path: "/common", warnings: [] },
+])("`doctor` warns if $path names a tenant that only a stored login accepts", async (story) => {
+  const { clientId, issuer } = await mockedServer(undefined, (origin) => ({
+    issuer: `${origin}/realms/9188040d-6c67-4c5b-b112-36a304b66dad`,
+  }))
+
+  const checks = await checkServer(settingsOf({ clientId, issuer: issuer + story.path }))
+
+  expect(checks[0]).toMatchObject({ name: "server", result: "ok" })
+  const found = checks.filter(({ name, result }) => name === "issuer" && result === "warn")
+  expect(found.map(({ detail }) => detail)).toEqual(story.warnings)
+})
+
+test("`doctor` hides the query of a token endpoint, whether that responds or not", async () => {
+  const mock = await mockedServer()
+
+  for (const origin of [mock.issuer, `http://127.0.0.1:${await freePort()}`]) {
+    const tokenEndpoint = `${origin}/token?code=THE-KEY`
+    const text = JSON.stringify(
+      await checkServer(settingsOf(mock, { issuer: null, tokenEndpoint })),
+    )
+
+    expect(text).toContain(`${origin}/token?...`)
+    expect(text).not.toContain("THE-KEY")
+  }
+})

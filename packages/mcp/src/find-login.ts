@@ -2,8 +2,9 @@
  * Finds out where a remote MCP server wants its callers to log in, in any version of the protocol.
  */
 
-import { isQuorateError, quote, retryableError, refusedError } from "#base/errors"
-import { discover, type ServerMetadata } from "#internal/io/oauth/metadata"
+import { isQuorateError, retryableError, refusedError } from "#base/errors"
+import { quoteUrl } from "#base/shown-url"
+import { discover, namesOtherTenant, type ServerMetadata } from "#internal/io/oauth/metadata"
 import {
   type Challenge,
   protectedResource,
@@ -49,7 +50,10 @@ export async function findLogin(
   if (challenge === null && api.issuer === null) return null
   const named = api.issuer ?? url.origin
   try {
-    const { issuer, server } = await discover(named, { mayBeRenamed: true })
+    const metadata = await discover(named, { mayBeRenamed: true })
+    const { server } = metadata
+    // The user can't correct an issuer that the API has named, so a login uses the server's own.
+    const issuer = namesOtherTenant(metadata) ? server.issuer : metadata.issuer
     refuseWithoutPkce(issuer, server.code_challenge_methods_supported)
     return { api, challenge, issuer, server, endpoints: {} }
   } catch (error) {
@@ -128,7 +132,7 @@ async function askForChallenge(
 function refuseWithoutPkce(issuer: string, methods: readonly string[] | undefined): void {
   // Entra ID and Cognito support PKCE, but their metadata names no methods at all.
   if (methods === undefined || methods.includes("S256")) return
-  const message = `${quote(issuer)} does not support PKCE (S256), according to its metadata`
+  const message = `${quoteUrl(issuer)} does not support PKCE (S256), according to its metadata`
   throw refusedError(
     "LOGIN_FAILED",
     message,

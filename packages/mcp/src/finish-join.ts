@@ -8,11 +8,11 @@ import { setTimeout as pause } from "node:timers/promises"
 import {
   tryOrNull,
   isQuorateError,
-  quote,
   type QuorateError,
   retryableError,
   usageError,
 } from "#base/errors"
+import { quoteUrl } from "#base/shown-url"
 import type { ProviderSettings } from "#oauth/types"
 import { openProfileDirectory, type ProfileDirectory } from "#internal/io/machine/profile"
 import { openSession } from "#api/open"
@@ -123,15 +123,17 @@ export async function assertLoginMatchesServer(
       "the other machine has not sent its login yet",
       "keep it running, and try again with the same ticket",
     )
-  if (issuer === null || withoutSlash(issuer) !== withoutSlash(found.issuer)) {
-    const where = issuer === null ? "an unknown server" : quote(issuer)
+  // A login of 0.11.0 or older may have the API's name for the server instead of the server's own.
+  const names = [found.issuer, found.api.issuer ?? found.issuer].map(withoutSlash)
+  if (issuer === null || !names.includes(withoutSlash(issuer))) {
+    const where = issuer === null ? "an unknown server" : quoteUrl(issuer)
     throw otherLogin(
-      `the ticket's login is from ${where}, but ${quote(url)} requires a login from ${quote(found.issuer)}`,
+      `the ticket's login is from ${where}, but ${quoteUrl(url)} requires a login from ${quoteUrl(found.issuer)}`,
     )
   }
   // Without a resource there is nothing more to compare. The user asked for that with an option.
   if (resource !== null && !(await isFirstTokenFor(session, resource)))
-    throw otherLogin(`the ticket's login is not for ${quote(resource)}`)
+    throw otherLogin(`the ticket's login is not for ${quoteUrl(resource)}`)
 }
 
 /**

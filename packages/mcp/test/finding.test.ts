@@ -133,6 +133,17 @@ test("an authorization server with a path may leave the path out in its own name
   expect(await call(machine(mocked).programs[0])).toBe(200)
 })
 
+test("an authorization server that calls itself by a tenant ID gets its login under that name", async () => {
+  const tenant = "/9188040d-6c67-4c5b-b112-36a304b66dad"
+  const mocked = await mock(({ base, path }) => {
+    if (path === PLACE) return [200, { authorization_servers: [`${base}/prod`] }]
+    return path.startsWith(METADATA) ? [200, { ...metadata(base), issuer: base + tenant }] : null
+  })
+
+  expect(await call(machine(mocked).programs[0])).toBe(200)
+  expect(loginFolderFor({ url: mocked.url }).record()?.issuer).toContain(tenant)
+})
+
 test("an authorization server without a path may have one in its own name", async () => {
   const mocked = await mock(({ base, path }) => {
     if (path === PLACE) return [404, {}]

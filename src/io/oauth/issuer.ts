@@ -2,6 +2,9 @@
  * Decides whether two texts name the same issuer. RFC 8414 §3.3 and OpenID Connect Core §3.1.3.7
  * compare issuers letter by letter. That is too strict: users leave out a slash, and Entra ID names
  * a tenant by its ID even if the request contained its domain, or was for all tenants.
+ *
+ * A new login gets that tenant exception only for an issuer that looks like Entra ID's. A stored
+ * login gets it for any issuer, because it may depend on it.
  */
 
 import { unverifiedJwtClaims } from "../../core/oauth/answers/lifetime.ts"
@@ -16,16 +19,29 @@ const ANY_TENANT = /\/%7Btenantid%7D(?:\/|$)/i
 const ENTRA = /^login\.(?:microsoftonline\.(?:com|us)|partner\.microsoftonline\.cn)$/
 /** The issuer in tokens from the older endpoints of Entra ID. */
 const ENTRA_ISSUER = "https://sts.windows.net"
+/** The first segment of a path at Entra ID: a word for several tenants, B2C's `tfp`, or a domain. */
+const TENANT_ALIAS = /^(?:common|organizations|consumers|tfp|(?:[a-z\d-]+\.)+[a-z][a-z\d-]+)$/i
 
 export function isEntra(hostname: string): boolean {
   return ENTRA.test(hostname)
 }
 
-/** @param knownIssuer the issuer from the settings, or from the server's metadata. */
-export function isSameIssuer(knownIssuer: string, claimed: string): boolean {
+/** True on Entra ID's hosts, and for its forms of a path, which custom domains have too. */
+export function looksLikeEntra(configuredIssuer: string): boolean {
+  const { hostname = "", pathname = "" } = URL.parse(configuredIssuer) ?? {}
+  const [, first = ""] = pathname.split("/")
+  return isEntra(hostname) || TENANT_ALIAS.test(first) || TENANT.test(`/${first}`)
+}
+
+/**
+ * @param knownIssuer the issuer from the settings, or from the server's metadata.
+ * @param mayNameTenant whether the tenant exception applies.
+ */
+export function isSameIssuer(knownIssuer: string, claimed: string, mayNameTenant = true): boolean {
   const [mine, its] = [URL.parse(knownIssuer), URL.parse(claimed)]
   if (mine === null || its === null) return knownIssuer === claimed
   if (withoutSlash(mine) === withoutSlash(its)) return true
+  if (!mayNameTenant) return false
   const isOlder = its.origin === ENTRA_ISSUER && isEntra(mine.hostname)
   if (its.origin !== mine.origin && !isOlder) return false
   if (ANY_TENANT.test(its.pathname)) return true
@@ -41,9 +57,15 @@ function withoutSlash({ href }: URL): string {
  * Returns the issuer that an ID token must contain. If the token's issuer is the same server as
  * `knownIssuer`, returns it in the token's spelling. Otherwise returns `knownIssuer`.
  */
-export function expectedIdTokenIssuer(knownIssuer: string, idToken: unknown): string {
+export function expectedIdTokenIssuer(
+  knownIssuer: string,
+  idToken: unknown,
+  mayNameTenant = true,
+): string {
   const claimed = issuerInIdToken(idToken)
-  return claimed !== null && isSameIssuer(knownIssuer, claimed) ? claimed : knownIssuer
+  return claimed !== null && isSameIssuer(knownIssuer, claimed, mayNameTenant)
+    ? claimed
+    : knownIssuer
 }
 
 /** Returns the issuer in an ID token, or null if there is none. */

@@ -5,13 +5,14 @@
  */
 
 import type { AuthorizationServer } from "oauth4webapi"
-import { errorCauseChain, errorCodeOrNull, QuorateError, quote } from "../../core/base/errors.ts"
+import { errorCauseChain, errorCodeOrNull, QuorateError } from "../../core/base/errors.ts"
+import { quoteUrl } from "../../core/base/shown-url.ts"
 import { meaningOfCause } from "../../core/oauth/answers/http-status.ts"
 import { formatsFor } from "../../core/oauth/request-format.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import { endpointsOf, findServer } from "../../core/oauth/servers/find.ts"
 import type { Endpoints, KnownServer } from "../../core/oauth/servers/known-server.ts"
-import { isSameIssuer } from "./issuer.ts"
+import { isSameIssuer, looksLikeEntra } from "./issuer.ts"
 import { endpointsToMetadata, withKnownFacts } from "./known-endpoints.ts"
 import { describeStage } from "../../core/status/describe.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
@@ -153,6 +154,26 @@ function isWithoutPath(asked: URL, server: AuthorizationServer): boolean {
   )
 }
 
+/**
+ * True if the metadata was accepted only by the tenant exception (`issuer.ts`), although the issuer
+ * doesn't look like Entra ID's. A new login rejects it.
+ */
+export function namesOtherTenant({ issuer, server }: ServerMetadata): boolean {
+  const isAccepted = (mayNameTenant: boolean): boolean =>
+    isSameIssuer(issuer, server.issuer, mayNameTenant) || isWithoutPath(new URL(issuer), server)
+  return isAccepted(true) && !isAccepted(looksLikeEntra(issuer))
+}
+
+/** Like {@link discover}, for a new login. */
+export async function discoverForLogin(
+  issuer: string,
+  options: MetadataOptions,
+): Promise<ServerMetadata> {
+  const metadata = await discover(issuer, options)
+  if (namesOtherTenant(metadata)) throw otherIssuer(issuer, metadata.server.issuer)
+  return metadata
+}
+
 export function checkMetadata(
   issuer: string,
   document: AuthorizationServer,
@@ -172,7 +193,7 @@ export function checkMetadata(
 }
 
 function otherIssuer(issuer: string, own: string): QuorateError {
-  const message = `${quote(issuer)} reports that its issuer is ${quote(own, 256)}`
+  const message = `${quoteUrl(issuer)} reports that its issuer is ${quoteUrl(own)}`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
     hint: "If this is the server that you mean, pass that URL as `issuer`.",
     statusCause: "wrong_issuer",
@@ -181,7 +202,7 @@ function otherIssuer(issuer: string, own: string): QuorateError {
 
 /** Its cause isn't the HTTP status, because that would mean a rejected refresh. */
 function metadataRefused(issuer: string, code: string): QuorateError {
-  const message = `${quote(issuer)} rejected the request for its metadata (${code})`
+  const message = `${quoteUrl(issuer)} rejected the request for its metadata (${code})`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
     hint: `${HINT} If the server wants a key, check the provider's headers.`,
     statusCause: "metadata_refused",
@@ -189,7 +210,7 @@ function metadataRefused(issuer: string, code: string): QuorateError {
 }
 
 function discoveryFailed(issuer: string, code: string, hint: string): QuorateError {
-  const name = quote(issuer)
+  const name = quoteUrl(issuer)
   let message = `no metadata found for ${name} (${code})`
   if (UNREACHED.test(code)) message = `${name} cannot be reached (${code})`
   if (code === "EAI_AGAIN")

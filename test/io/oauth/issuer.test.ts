@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { isSameIssuer } from "../../../src/io/oauth/issuer.ts"
+import { isSameIssuer, looksLikeEntra } from "../../../src/io/oauth/issuer.ts"
 
 const ENTRA = "https://login.microsoftonline.com"
 const TENANT = "9188040d-6c67-4c5b-b112-36a304b66dad"
@@ -29,4 +29,24 @@ test.each([
   ["https://as.example", "nothing"],
 ])("%s is another issuer than %s", (known, said) => {
   expect(isSameIssuer(known, said)).toBe(false)
+})
+
+test.each([
+  [`${ENTRA}/anything`, true],
+  ["https://as.example/common/v2.0", true],
+  ["https://as.example/organizations", true],
+  ["https://as.example/Consumers/", true],
+  ["https://as.example/tfp/contoso/B2C_1_login/v2.0", true],
+  ["https://as.example/contoso.onmicrosoft.com/B2C_1_login/v2.0", true],
+  [`https://as.example/${TENANT}/v2.0`, true],
+  ["https://as.example", false],
+  ["https://as.example/realms/prod", false],
+  ["https://as.example/realms/common", false],
+  ["https://as.example/commons", false],
+  ["https://as.example/v2.0", false],
+  [`https://as.example/realms/${TENANT}`, false],
+  ["https://login.microsoftonline.com.example/prod", false],
+  ["nothing", false],
+])("whether %s looks like Entra ID is %s", (issuer, expected) => {
+  expect(looksLikeEntra(issuer)).toBe(expected)
 })

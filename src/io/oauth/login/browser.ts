@@ -116,7 +116,7 @@ export async function browserLogin(
           signal: ended,
         },
       )
-      const own = await withIdTokenIssuer(server, answer)
+      const own = await withIdTokenIssuer(at, answer)
       // If there is no ID token that repeats the nonce, PKCE alone proves that the response belongs
       // to this login. Without PKCE, `state` does.
       const expectedNonce = nonce !== null && (await hasNonce(answer)) ? nonce : expectNoNonce

@@ -182,7 +182,7 @@ async function askForTokens(
     return { error }
   }
   try {
-    const own = await withIdTokenIssuer(server, answer)
+    const own = await withIdTokenIssuer(at, answer)
     const timed = withServerTime(client, [...answer.headers])
     return toLoginResponse(await processDeviceCodeResponse(own, timed, answer), answer, issuedAtMs)
   } catch (error) {

@@ -25,7 +25,7 @@ import {
 } from "../../../core/base/errors.ts"
 import { isCauseCode } from "../../../core/oauth/cause.ts"
 import { privateKeyJwt } from "../client-assertion.ts"
-import { expectedIdTokenIssuer, issuerInIdToken } from "../issuer.ts"
+import { expectedIdTokenIssuer, issuerInIdToken, looksLikeEntra } from "../issuer.ts"
 import { endpointsToMetadata } from "../known-endpoints.ts"
 import { unverifiedJwtClaims } from "../../../core/oauth/answers/lifetime.ts"
 import type { KnownProvider } from "../../../core/oauth/provider.ts"
@@ -34,7 +34,7 @@ import { findServer } from "../../../core/oauth/servers/find.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import type { RefreshParameters, ProviderSettings } from "../../../core/oauth/types.ts"
 import { send, createDpopSender, createFormatSender, peekJsonBody } from "./request.ts"
-import { discover, errorCodeFor, hintForErrorCode } from "../metadata.ts"
+import { discoverForLogin, errorCodeFor, hintForErrorCode } from "../metadata.ts"
 import { clockOffsetFromResponse } from "../probe.ts"
 import { isEndpointAllowedForIssuer } from "../../http/target.ts"
 import { createClientAuth } from "../token-endpoint.ts"
@@ -47,6 +47,8 @@ export interface LoginServer {
   readonly known: KnownServer | null
   /** False for the few servers that reject a login with PKCE (RFC 7636). */
   readonly hasPkce: boolean
+  /** True if an ID token may name a tenant in place of the metadata's issuer (`issuer.ts`). */
+  readonly mayNameTenant: boolean
   /** Separated by spaces. Null means the server's default. */
   readonly scope: string | null
   /** The parameter in which this client requests the scope. */
@@ -107,12 +109,13 @@ export async function resolveLoginServer(
   const { known, server } =
     settings.issuer === null
       ? { known: findServer(issuer), server: { issuer, ...endpointsToMetadata(endpoints) } }
-      : await discover(issuer, { endpoints, format })
+      : await discoverForLogin(issuer, { endpoints, format })
   const insecure = isLoopback(new URL(issuer).hostname)
   return {
     server,
     known,
     hasPkce: known?.refusesPkceWithSecret !== true || clientSecret === null,
+    mayNameTenant: looksLikeEntra(issuer),
     client: { client_id: clientId },
     authentication: createClientAuth(
       settings,
@@ -187,13 +190,15 @@ export function withRefreshParameters(
  * server. This is needed because oauth4webapi compares issuers letter by letter.
  */
 export async function withIdTokenIssuer(
-  server: AuthorizationServer,
+  { mayNameTenant, server }: LoginServer,
   answer: Response,
 ): Promise<AuthorizationServer> {
   const { id_token: idToken } = await peekJsonBody(answer)
   // Without metadata we don't know the server's own name, and accept any.
   const isNamed = server.issuer !== server.token_endpoint
-  const issuer = isNamed ? expectedIdTokenIssuer(server.issuer, idToken) : issuerInIdToken(idToken)
+  const issuer = isNamed
+    ? expectedIdTokenIssuer(server.issuer, idToken, mayNameTenant)
+    : issuerInIdToken(idToken)
   return { ...server, issuer: issuer ?? server.issuer }
 }
 

@@ -18,7 +18,7 @@ import {
   type LoginServer,
   resolveLoginServer,
 } from "../../../../src/io/oauth/login/login.ts"
-import { mockedServer } from "../../../helpers/mocked-server.ts"
+import { type MockedServer, mockedServer } from "../../../helpers/mocked-server.ts"
 import { settingsOf } from "../attempts.ts"
 
 interface Answer {
@@ -259,18 +259,43 @@ test("a login with a code is rejected at once if the server answers only after t
   expect(show).not.toHaveBeenCalled()
 })
 
-test("a login with an ID token of the user's own tenant succeeds at the address for all tenants", async () => {
-  const iss = "http://127.0.0.1/9188040d-6c67-4c5b-b112-36a304b66dad/v2.0"
-  const claims = { iss, aud: "app", sub: "ada", iat: Date.now() / 1_000, exp: Date.now() }
-  const idToken = [{ alg: "RS256" }, claims, "x"]
-    .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
-    .join(".")
-  const at = await server([
-    { status: 200, body: { ...(TOKENS.body as object), id_token: idToken } },
-  ])
-  const common = { ...at, server: { ...at.server, issuer: "http://127.0.0.1/{tenantid}/v2.0" } }
+const TENANT = "9188040d-6c67-4c5b-b112-36a304b66dad"
 
-  expect(JSON.parse((await onDevice(common)).text)).toMatchObject({ refresh_token: "r" })
+// The paths of the issuer in the settings, in the metadata, and in the ID token.
+test.for([
+  ["/common/v2.0", "/{tenantid}/v2.0", `/${TENANT}/v2.0`, "succeeds"],
+  ["/contoso.example/v2.0", `/${TENANT}/v2.0`, `/${TENANT}/v2.0`, "succeeds"],
+  [`/realms/${TENANT}`, `/realms/${TENANT}/`, `/realms/${TENANT}`, "succeeds"],
+  ["", `/${TENANT}`, `/${TENANT}`, "succeeds"],
+  ["/realms/prod", `/realms/${TENANT}`, `/realms/${TENANT}`, "DISCOVERY_FAILED"],
+  ["/realms/prod", "/realms/{tenantid}", `/realms/${TENANT}`, "DISCOVERY_FAILED"],
+  ["/realms/prod", "/realms/prod", `/realms/${TENANT}`, "LOGIN_FAILED"],
+])("a login at %j, which calls itself %j and %j: %s", async ([asked, named, signed, expected]) => {
+  const mock: MockedServer = await mockedServer(
+    ({ path }) => {
+      const code = { device_code: "d", user_code: "u", expires_in: 60, interval: 0.01 }
+      if (path === "/device") return [200, { ...code, verification_uri: mock.issuer }]
+      const iat = Math.floor(Date.now() / 1_000)
+      const claims = { iss: mock.issuer + signed, aud: "app", sub: "ada", iat, exp: iat + 600 }
+      const idToken = [{ alg: "RS256" }, claims, "x"]
+        .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+        .join(".")
+      return [200, { ...(TOKENS.body as object), id_token: idToken }]
+    },
+    (origin) => ({ issuer: origin + named }),
+  )
+  const settings = settingsOf({ issuer: mock.issuer + asked, clientId: "app" })
+
+  for (const logIn of [onDevice, inBrowser]) {
+    const result = await resolveLoginServer(settings, null, new AbortController().signal)
+      .then(logIn)
+      .then(
+        () => "succeeds",
+        ({ code }: QuorateError) => code,
+      )
+
+    expect(result).toBe(expected)
+  }
 })
 
 test("a browser login that asks for an ID token sends a nonce, and rejects the token of another login", async () => {
