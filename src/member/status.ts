@@ -16,7 +16,7 @@ import {
   takeoverFromMs,
 } from "../core/refresh/planner/resend-rules.ts"
 import { hasHybridTokens, withoutHybridKey } from "../core/refresh/state/token-keys.ts"
-import { ELSEWHERE } from "../core/refresh/causes.ts"
+import { ELSEWHERE, followsServerError } from "../core/refresh/causes.ts"
 import { lastFailureRow } from "../core/refresh/state/audit-log.ts"
 import { levelOf } from "../core/refresh/state/levels.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
@@ -137,7 +137,7 @@ export function loginStatus(
  * When the refresh token of an in-doubt refresh is sent again, on the monotonic clock. Null if only
  * the user may decide that.
  */
-export function inDoubtResendAtMs(view: LoginView): number | null {
+function inDoubtResendAtMs(view: LoginView): number | null {
   const { at, holderResends, isThere, lastResort, planner } = view
   // The planner's state has the refresh lock's dates corrected by this member's time. Dates by
   // another clock could say that another request is still possible when it isn't.
@@ -150,6 +150,19 @@ export function inDoubtResendAtMs(view: LoginView): number | null {
   // A late time would fail this member's callers. But the holder may run an older release.
   const isExpected = at.now < ownMs + EARLY_RESEND_OVERDUE_MS
   return usualMs !== null && isExpected ? Math.min(usualMs, ownMs) : usualMs
+}
+
+/** When the status announces the next attempt for an in-doubt refresh. See `resend-probe.ts`. */
+export function inDoubtAttemptAtMs(view: LoginView): number | null {
+  const { at, planner, stateMachine } = view
+  const resendMs = inDoubtResendAtMs(view)
+  const doubt = stateMachine.state.lock?.doubt
+  if (resendMs === null || doubt == null) return null
+  if (planner.holdsLock) return Math.max(resendMs, planner.resendAfterMs)
+  // The log doesn't show the holder's probes, so a resend that is due may follow at any moment.
+  const mayProbe =
+    followsServerError(doubt) && at.now < planner.probingEndsAt(at) + EARLY_RESEND_OVERDUE_MS
+  return mayProbe ? Math.min(resendMs, planner.resendAt(at) ?? Infinity) : resendMs
 }
 
 /** The inputs of the stage that come from the login itself. */
@@ -415,9 +428,8 @@ export class StatusReport {
     // A late time fails the callers, and the entries that are on their way may end the wait.
     if (!replicatedLog.parts.backlog.isEmpty) return view.at.now
     if (lock?.doubt == null) return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
-    const resendMs = inDoubtResendAtMs(view)
-    if (resendMs === null || !replicatedLog.isCaughtUp) return electionMs ?? resendMs
-    return Math.max(resendMs, planner.resendAfterMs)
+    const attemptMs = inDoubtAttemptAtMs(view)
+    return attemptMs === null || !replicatedLog.isCaughtUp ? (electionMs ?? attemptMs) : attemptMs
   }
 }
 

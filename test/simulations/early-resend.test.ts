@@ -3,17 +3,15 @@
 import { expect, test } from "vitest"
 
 import { writtenLog } from "../../cluster/simulate/scenario/disk-state.ts"
-import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 import { beginDay, drawScenario } from "../../cluster/simulate/story/script.ts"
 import { observerWith } from "../../cluster/simulate/story/tally.ts"
-import { providerSettings } from "../../cluster/simulate/story/login.ts"
 import { memberClock } from "../../cluster/simulate/world/clock.ts"
 import type { Outage } from "../../cluster/simulate/world/server.ts"
-import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import { lastIndexOf } from "../../src/core/raft/durability.ts"
 import { TokenSession } from "../../src/session/tokens/tokens.ts"
+import { about, during, type Story } from "./during-outage.ts"
 
 const PAGE = { headers: [["content-type", "text/html"]], body: "<html>No</html>" } as const
 const STRICT: ReplayPolicy = { type: "strict" }
@@ -22,34 +20,6 @@ const grace = (windowSeconds: number, answers: "new" | "same"): ReplayPolicy => 
   windowSeconds,
   answers,
 })
-
-interface Story extends ScenarioOptions {
-  /** What the application on member 0 says about the server. */
-  readonly declared?: ReplayPolicy
-}
-
-/** Member 0 begins a refresh during an outage. `times` gets the time of each request, in s. */
-async function during(outage: Outage, { declared, ...options }: Story = {}) {
-  const times: number[] = []
-  let firstMs: number | undefined
-  const leaves = (): void => {
-    firstMs ??= cluster.nowMs
-    times.push((cluster.nowMs - firstMs) / 1_000)
-  }
-  const usual = { lifetimeSeconds: 3_600, lastResort: "resend", real: false } as const
-  const watch = { ...IGNORE_ALL, leaves }
-  const cluster: Scenario = await Scenario.loggedIn({ ...usual, watch, ...options })
-  if (declared !== undefined) {
-    const provider = { settings: providerSettings(declared), clientSecret: null }
-    await cluster.finish(cluster.at(0).run("introduce", { provider }))
-  }
-  cluster.world.server.setFaults({ outage })
-  cluster.demand(0)
-  return { cluster, times }
-}
-
-/** Within about a second and a half. */
-const about = (times: readonly number[]): unknown[] => times.map((s) => expect.closeTo(s, -0.5))
 
 test.for<[string, Outage, Story, number[]]>([
   ["a 502", { status: 502 }, {}, [0, 2, 20, 150]],
@@ -102,7 +72,7 @@ test("resends that were missed without a quorum aren't sent in a burst", async (
 })
 
 test("a resend that was never answered is not followed by an early one", async () => {
-  const { cluster, times } = await during({ status: 502 })
+  const { cluster, times } = await during({ status: 500 })
   await cluster.runFor(1_000)
   cluster.world.setRoute({ requestLost: 1 })
   await cluster.runFor(3_000)

@@ -15,9 +15,10 @@ async function afterOutage(): Promise<Apart> {
   const { home, laptop } = apart
   await home.runFor(2 * HOUR_MS)
   await apart.open(laptop)
+  home.world.server.habits = { ...home.world.server.habits, head: "works" }
   home.world.server.setFaults({ outage: { status: 503 } })
   await apart.getsToken(laptop, 10_000)
-  // The resends after 2 and 20 s fail too.
+  // The resends after 2 and 20 s fail too, although their probes succeed.
   await home.runFor(25_000)
   home.world.server.setFaults({ outage: null })
   return apart

@@ -97,7 +97,8 @@ function watchWait(day: OrdinaryDay, device: Device, wait: Period): () => void {
     home.world.scheduler.schedule(home.nowMs + LOOK_MS + 1, () => {
       calls.update()
       day.report(graded(statuses.waiting(wait, screen.banner, isNew)))
-      day.report(statuses.predicts(wait, screen.banner, provider.attemptAtMs))
+      const attemptAtMs = Math.max(provider.attemptAtMs, provider.probeAtMs)
+      day.report(statuses.predicts(wait, screen.banner, attemptAtMs))
       cancel = later()
     })
   let cancel = later()

@@ -133,9 +133,9 @@ const FAILED_REFRESHES: DeviceActs = {
       (day, device) => meetFailure(day, device, failure),
     ]),
   ),
-  "meets a single 502": (day, device) => meetBlip(day, device, 500, 2_000),
-  "meets 10 s of 502": (day, device) => meetBlip(day, device, 10_000, 20_000),
-  "meets a minute of 502": (day, device) => meetBlip(day, device, 60_000, 150_000),
+  "meets a single 502": (day, device) => meetBlip(day, device, 500),
+  "meets 10 s of 502": (day, device) => meetBlip(day, device, 10_000),
+  "meets a minute of 502": (day, device) => meetBlip(day, device, 60_000),
 }
 
 const FAILED_REVOCATIONS: DeviceActs = Object.fromEntries(

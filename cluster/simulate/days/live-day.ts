@@ -10,9 +10,9 @@ import { type DayOptions, OrdinaryDay } from "./ordinary-day.ts"
 
 export type Day = readonly string[]
 
-/** The last three are habits of the server. */
+/** The last five are habits of the server. */
 const SETTING =
-  /^(seed \d+|three computers|no storage|fast storage|undeclared policy|clocks count sleep|one grant|revokes previous|revokes families)$/
+  /^(seed \d+|three computers|no storage|fast storage|undeclared policy|clocks count sleep|one grant|revokes previous|revokes families|HEAD works|HEAD fails)$/
 
 export interface Verdict {
   /** The worst finding (`grades.ts`), with the command that repeats it. Null if there is none. */
@@ -29,6 +29,7 @@ function optionsOf(day: Day): DayOptions {
       hasOneGrant: day.includes("one grant"),
       revokesPrevious: day.includes("revokes previous"),
       revokesFamily: day.includes("revokes families"),
+      head: (["works", "fails"] as const).find((habit) => day.includes(`HEAD ${habit}`)),
     },
     countsSleep: day.includes("clocks count sleep"),
     declaresStrict: !day.includes("undeclared policy"),

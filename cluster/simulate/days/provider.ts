@@ -13,6 +13,8 @@ import type { ServerFailure } from "./server-failures.ts"
 export class Provider {
   /** When a device last sent a refresh, or failed to read the metadata for one. */
   attemptAtMs: number = -Infinity
+  /** When a device last probed the server before a resend. */
+  probeAtMs: number = -Infinity
   /** Called before and after each change. */
   update: () => void = () => {}
   readonly #world: () => World
@@ -81,6 +83,10 @@ export class Provider {
       tryConnection: async (signal) => {
         attempt()
         return (await endpoint.tryConnection?.(signal)) ?? null
+      },
+      probe: async (signal) => {
+        this.probeAtMs = this.#world().scheduler.nowMs
+        return (await endpoint.probe?.(signal)) ?? null
       },
       prepare: async (...given) => {
         attempt()

@@ -8,6 +8,7 @@ import type { Day } from "./live-day.ts"
 const STEPS = 20
 const HOUSEHOLDS: readonly Day[] = [[], [], ["three computers"], ["three computers", "no storage"]]
 const HABITS = ["one grant", "revokes previous", "revokes families"]
+const HEADS: readonly Day[] = [[], [], ["HEAD works"], ["HEAD fails"]]
 /** Little is owed while there is no login or no quorum. */
 const REPAIRS = ["follows the advice", "follows the advice", "logs in", "comes home"]
 /** Little can follow these, so they come only among the last steps. */
@@ -26,7 +27,8 @@ export function seededDay(seed: number): Day {
   const speed = random() < 0.5 ? ["fast storage"] : []
   const policy = random() < 0.7 ? ["undeclared policy"] : []
   const clocks = random() < 0.5 ? ["clocks count sleep"] : []
-  return [`seed ${seed}`, ...household, ...speed, ...policy, ...clocks, ...habits, ...steps]
+  const settings = [...household, ...speed, ...policy, ...clocks, ...habits, ...pick(random, HEADS)]
+  return [`seed ${seed}`, ...settings, ...steps]
 }
 
 function drawStep(random: Random, names: readonly string[]): string {

@@ -21,6 +21,7 @@ import { type MemberClock, memberClock, type Scheduler, virtualScheduler } from 
 import { type EngineLeg, type MemoryEngine, memoryEngine } from "../world/fleet-store.ts"
 import { namedIdentity, seededCrypto, simulatedIdentity } from "../world/crypto.ts"
 import { endpoint } from "../world/endpoint.ts"
+import { simulatedProbe } from "../world/probe.ts"
 import {
   NO_ROUTE_FAULTS,
   LATE_MS,
@@ -220,7 +221,7 @@ export class FleetProcess {
         open: () => this.#open(opener),
         takeOver: (spool) => this.#adopt(spool, opener),
       }),
-      endpoint: () => endpoint,
+      endpoint: () => ({ ...endpoint, probe: () => simulatedProbe(this.#world, clock) }),
       runIds: new Map(),
       network: () => this.network,
       lockOrder,

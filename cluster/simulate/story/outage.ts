@@ -11,7 +11,7 @@ import {
 } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import { pick } from "../world/pick.ts"
-import type { Outage } from "../world/server.ts"
+import { HEAD_HABITS, type HeadHabit, type Outage } from "../world/server.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import { MINUTE_MS, type Scenario } from "../scenario/scenario.ts"
 import { beginDay, drawScenario, endsByAdvice, useTokensFor } from "./script.ts"
@@ -22,6 +22,7 @@ export interface OutageStory extends Outage {
   readonly minutes: number
   /** True if the server processes each request, and only its responses are lost. */
   readonly isProcessed?: boolean
+  readonly head?: HeadHabit
   readonly policy?: ReplayPolicy
   readonly lifetimeSeconds?: number
 }
@@ -36,6 +37,7 @@ export async function liveOutage(random: Random, observer: Observer): Promise<vo
     status: random() < 0.6 ? 500 + randomIntBelow(random, 5) : 400 + randomIntBelow(random, 52),
     ...(random() < 0.5 && { retryAfterSeconds: 1 + randomIntBelow(random, 120) }),
     isProcessed: random() < 0.2,
+    head: pick(random, HEAD_HABITS),
   }
   observer.note(JSON.stringify(story))
   await surviveOutage(story, randomIntBelow(random, 2 ** 31), observer)
@@ -47,13 +49,14 @@ export async function surviveOutage(
   seed: number,
   observer?: Observer,
 ): Promise<void> {
-  const { isProcessed = false, lifetimeSeconds, minutes, policy, ...outage } = story
+  const { head, isProcessed = false, lifetimeSeconds, minutes, policy, ...outage } = story
   const day = drawScenario(seededRandom(seed), {
     observer,
     ...(policy !== undefined && { policy }),
     ...(lifetimeSeconds !== undefined && { lifetimeSeconds }),
   })
   const { server } = day.world
+  server.habits = { ...server.habits, head }
   await beginDay(day, randomIntBelow(day.random, 3))
   await useTokensFor(day, randomBetween(day.random, MINUTE_MS, 10 * MINUTE_MS))
   if (isProcessed) day.world.setRoute({ replyLost: 1 })

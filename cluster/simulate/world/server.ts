@@ -117,7 +117,13 @@ export interface ServerHabits {
   readonly revokesPrevious: boolean
   /** False if the server ignores the revocation of a refresh token that it has replaced. */
   readonly revokesFamily: boolean
+  /** How the token endpoint responds to `HEAD`. @defaultValue "fails with the rest" */
+  readonly head?: HeadHabit | undefined
 }
+
+/** `works` is a server of which only the database fails. `fails` is a proxy that can't pass it on. */
+export const HEAD_HABITS = ["fails with the rest", "works", "fails"] as const
+export type HeadHabit = (typeof HEAD_HABITS)[number]
 
 /** Every token begins with this, so that it is recognised wherever it shouldn't be. */
 export const CANARY = "canary-"
@@ -153,6 +159,8 @@ export interface SimulatedServer {
    * @defaultValue "", which is never rejected
    */
   post(refreshToken: string, nowMs: number, api?: string | null, place?: string): ServerAnswer
+  /** Handles a `HEAD` request to the token endpoint. */
+  head(): ServerAnswer
   setFaults(faults: Partial<ServerFaults>): void
   /** True while the token would be accepted as the newest one of its family. */
   isCurrent(refreshToken: string): boolean
@@ -176,6 +184,7 @@ export interface SimulatedServer {
   habits: ServerHabits
   readonly counts: {
     readonly posts: number
+    readonly probes: number
     readonly refreshes: number
     readonly rejected: number
     /** How many tokens were checked in more than one request. */
@@ -199,11 +208,12 @@ export function simulatedServer(options: SimulatedServerOptions): SimulatedServe
 class Server implements SimulatedServer {
   readonly counts: {
     posts: number
+    probes: number
     refreshes: number
     rejected: number
     sentTwice: number
     revoked: number
-  } = { posts: 0, refreshes: 0, rejected: 0, sentTwice: 0, revoked: 0 }
+  } = { posts: 0, probes: 0, refreshes: 0, rejected: 0, sentTwice: 0, revoked: 0 }
   habits: ServerHabits = { hasOneGrant: false, revokesPrevious: false, revokesFamily: true }
   readonly #options: SimulatedServerOptions
   readonly #rejectedAccessTokens = new Set<string>()
@@ -232,10 +242,8 @@ class Server implements SimulatedServer {
 
   post(refreshToken: string, nowMs: number, api: string | null = null, place = ""): ServerAnswer {
     this.counts.posts += 1
-    const { outage, throttled, unavailable, retryAfterSeconds } = this.#faults
-    if (outage !== null) return outageAnswer(outage)
-    if (throttled) return answer(429, { error: "slow_down" }, retryAfterSeconds)
-    if (unavailable) return answer(503, {}, retryAfterSeconds)
+    const failure = this.#failure()
+    if (failure !== null) return failure
     const refusal = this.#refusal(refreshToken, nowMs, place)
     if (refusal !== null) return { ...answer(400, refusal), isKept: true }
     const token = this.#issued.get(refreshToken)
@@ -246,6 +254,20 @@ class Server implements SimulatedServer {
     if (this.#current.get(token.family) === refreshToken)
       return this.#rotate(refreshToken, token, nowMs, api)
     return this.#replayed(refreshToken, token, nowMs, api)
+  }
+
+  head(): ServerAnswer {
+    this.counts.probes += 1
+    if (this.habits.head === "fails") return answer(502, {})
+    return (this.habits.head === "works" ? null : this.#failure()) ?? answer(405, {})
+  }
+
+  /** Returns the response that every request gets at present. Null if the server works. */
+  #failure(): ServerAnswer | null {
+    const { outage, throttled, unavailable, retryAfterSeconds } = this.#faults
+    if (outage !== null) return outageAnswer(outage)
+    if (throttled) return answer(429, { error: "slow_down" }, retryAfterSeconds)
+    return unavailable ? answer(503, {}, retryAfterSeconds) : null
   }
 
   /**

@@ -8,6 +8,7 @@ import type {
   Exchange,
   RefreshParameters,
   Outcome,
+  Pairs,
   PreparedRequest,
   RequestFormat,
   RevocationRequest,
@@ -60,6 +61,11 @@ export type PreopenConnection = (url: string, proxy?: string | null) => Preopene
  */
 export type SendExchange = (request: PreparedRequest, options: ExchangeOptions) => Promise<Exchange>
 
+export interface ProbeResponse {
+  readonly status: number
+  readonly headers: Pairs
+}
+
 export interface TokenEndpoint {
   /**
    * Builds the refresh request. If only the issuer is known, finds out the endpoint first.
@@ -96,6 +102,14 @@ export interface TokenEndpoint {
    * @throws QuorateError `DISCOVERY_FAILED` (retryable) if the metadata can't be fetched.
    */
   tryConnection?(signal: AbortSignal, format?: RequestFormat): Promise<CauseCode | null>
+  /**
+   * Sends a `HEAD` request to the endpoint, without a token or a client secret. Never rejects. If
+   * this method is absent, no resend is postponed.
+   *
+   * @param format as for `tryConnection`. Its headers are sent, except `Authorization`.
+   * @returns null if there was no response.
+   */
+  probe?(signal: AbortSignal, format?: RequestFormat): Promise<ProbeResponse | null>
   /**
    * Asks for the server's time, with requests that change nothing. Never rejects.
    *

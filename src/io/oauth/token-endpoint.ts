@@ -46,7 +46,7 @@ import { formAsJson, formatHeaders, formatsFor } from "../../core/oauth/request-
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { MetadataCache } from "./metadata-cache.ts"
 import { requestServerTime } from "./probe.ts"
-import { tryConnection } from "./try-connection.ts"
+import { sendProbe, tryConnection } from "./try-connection.ts"
 import { basicAuthorization } from "../http/headers.ts"
 import { decompressBody } from "../http/unpack.ts"
 
@@ -91,6 +91,8 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
   const address = settings.issuer ?? settings.tokenEndpoint ?? ""
   let scope = knownProduct?.repeatsScope === undefined ? null : ownScope
   let isScopeNamed = false
+  const urlOfEndpoint = async (format: RequestFormat | undefined): Promise<string> =>
+    settings.tokenEndpoint ?? (await metadata.get(address, format)).tokenEndpoint
   return {
     prepare: (refreshToken, refreshParameters = null, target = null) => {
       const parameters = withScope(refreshParameters?.parameters ?? [], scope)
@@ -99,10 +101,11 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
     },
     revoke: (refreshToken, refreshParameters) =>
       prepareRevocation(context, refreshToken, refreshParameters),
-    async tryConnection(signal, format) {
-      const url = settings.tokenEndpoint ?? (await metadata.get(address, format)).tokenEndpoint
-      return tryConnection(url, signal)
-    },
+    tryConnection: async (signal, format) => tryConnection(await urlOfEndpoint(format), signal),
+    probe: (signal, format) =>
+      urlOfEndpoint(format)
+        .then((url) => sendProbe(url, signal, format))
+        .catch(() => null),
     requestTime: (timeoutMs, format) => requestServerTime(settings, timeoutMs, format),
     async interpret(exchange, format) {
       const plain = decompressed(exchange)

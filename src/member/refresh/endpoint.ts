@@ -94,6 +94,7 @@ function routingEndpoint(
       return endpoint.revoke?.(refreshToken, withFormat(given, own.format)) ?? null
     },
     tryConnection: async (signal) => ofCurrent?.tryConnection?.(signal, currentFormat()) ?? null,
+    probe: async (signal) => ofCurrent?.probe?.(signal, currentFormat()) ?? null,
     requestTime: async (timeoutMs) => ofCurrent?.requestTime?.(timeoutMs, currentFormat()) ?? null,
     interpret: (exchange) => judge.interpret(exchange, currentFormat()),
   }

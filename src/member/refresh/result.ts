@@ -40,6 +40,7 @@ import { trimTokensToFit, unexpiredPreviousIdToken, nextFacts } from "../state/a
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
 import { type RefreshSecret, serializeRefreshSecret } from "../state/refresh-secret.ts"
 import { signResult } from "../state/signed-entries.ts"
+import type { Postponement } from "../../core/refresh/planner/resend-probe.ts"
 import { mergeRefreshedTokens } from "./next-tokens.ts"
 import type { Targets } from "./targets.ts"
 import type { Reading, ServerClock } from "../time/server-clock.ts"
@@ -49,13 +50,14 @@ import { attemptKey } from "../../core/refresh/attempts.ts"
 
 /**
  * `busy` means that a refresh worker is still at work. `unsent` means that this request wasn't
- * sent. Whether an earlier one was received isn't known.
+ * sent, and so does `postponed`. Whether an earlier one was received isn't known.
  */
 export type AttemptResult =
   | ResultEntry
   | ReportEntry
   | "busy"
   | { readonly type: "unsent"; readonly cause: CauseCode }
+  | Postponement
 
 export interface ResultBuilderOptions {
   readonly crypto: Crypto

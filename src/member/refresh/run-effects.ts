@@ -4,7 +4,7 @@
  * nothing itself.
  */
 
-import { pause } from "../../core/base/wait.ts"
+import { pause, withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { Log } from "../../core/ports/log.ts"
 import { unreachableHostOf } from "../../core/refresh/causes.ts"
 import { PLAIN, type ProposalMeaning, proposalName } from "../../io/wire/proposal-name.ts"
@@ -14,6 +14,11 @@ import type {
   PlannerInput,
   LocalFallbackOutcome,
 } from "../../core/refresh/planner/types.ts"
+import {
+  type Postponement,
+  postponementOf,
+  PROBE_TIMEOUT_MS,
+} from "../../core/refresh/planner/resend-probe.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
 import { causeForDisplay } from "../../core/refresh/failure.ts"
 import {
@@ -92,7 +97,7 @@ export class EffectRunner {
   }
 
   perform(effect: PlannerEffect): void {
-    const { crypto, self, sender, stateMachine, transport } = this.#options
+    const { clock, crypto, self, sender, stateMachine, transport } = this.#options
     logPlannerEffect(this.#options.log, effect)
     switch (effect.type) {
       case "propose":
@@ -102,9 +107,11 @@ export class EffectRunner {
         if (effect.to !== self) transport.send(effect.to, effect.message)
         return
       case "spend": {
-        const { consent, lock } = effect
+        const { consent, lock, probeForMs = 0 } = effect
+        const untilMs = clock.uptimeMs() + probeForMs
+        const probe = (): Promise<Postponement | null> => this.#probe(untilMs)
         const work = (): Promise<AttemptResult> =>
-          sender.send(lock, this.#permission(consent, true))
+          sender.send(lock, { ...this.#permission(consent, true), probe })
         return void this.#attempt(lock, work, this.#events.attemptBegins(lock))
           .then(() => sender.wasSentTwice)
           .then((isTwice) => (isTwice ? this.offerFoundPairs() : undefined))
@@ -320,7 +327,8 @@ export class EffectRunner {
       // The callers of a new login would take that failure for their own.
       const isOutdated = entry.type !== "result" && isOtherLogin(pair, stateMachine.state.pair)
       if (!isWithdrawn(entry) && !isOutdated) ended(attemptEnd(entry))
-      if (entry.type === "unsent") return this.#decide({ ...entry, lock })
+      if (entry.type === "unsent" || entry.type === "postponed")
+        return this.#decide({ ...entry, lock })
       const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(lock) : null
       const { retryAfterMs } = sender
       this.#decide({ type: "outcome", lock: number, entry, retryAfterMs, sentAgoMs })
@@ -362,6 +370,19 @@ export class EffectRunner {
     const failure = await this.#options.sender.tryConnection(attempt.signal)
     this.#connecting.delete(attempt)
     return attempt.signal.aborted ? TOO_LATE : failure
+  }
+
+  /** @param untilMs the uptime from which the resend isn't postponed any more. */
+  async #probe(untilMs: number): Promise<Postponement | null> {
+    const { clock, sender } = this.#options
+    const limitMs = Math.min(untilMs - clock.uptimeMs(), PROBE_TIMEOUT_MS)
+    if (limitMs <= 0) return null
+    const probe = new AbortController()
+    this.#connecting.add(probe)
+    const response = await withTimeoutOrNull(clock, limitMs, sender.probe(probe.signal))
+    this.#connecting.delete(probe)
+    probe.abort()
+    return postponementOf(response, clock.wallMs())
   }
 
   async #sendOffline(pair: TokenPair, consent: boolean): Promise<void> {
@@ -437,6 +458,7 @@ export function attemptEnd(attempted: Exclude<AttemptResult, "busy">): AttemptEn
     case "result":
       return { outcome: "granted", cause: null }
     case "unsent":
+    case "postponed":
       return { outcome: "unspent", cause: attempted.cause }
     case "report":
       return {

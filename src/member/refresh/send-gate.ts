@@ -5,6 +5,7 @@
  */
 
 import { invariant } from "../../core/base/assert.ts"
+import { isGatewayError } from "../../core/oauth/answers/http-status.ts"
 import { toleratesReplay } from "../../core/oauth/policy.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { CauseCode, Outcome } from "../../core/oauth/types.ts"
@@ -23,6 +24,7 @@ import {
   type SendVerdict,
   type Fallback,
 } from "../../core/refresh/planner/may-send.ts"
+import type { Postponement } from "../../core/refresh/planner/resend-probe.ts"
 import { allowedResendDelayMs } from "../../core/refresh/planner/resend-rules.ts"
 import {
   CONFIRM_OPTIONAL_MS,
@@ -89,6 +91,8 @@ export interface SendConditions {
   readonly isPaused: () => boolean
   /** Returns why no request could reach the server now, or null. Sends nothing. */
   readonly tryConnection: () => Promise<CauseCode | null>
+  /** Absent unless a probe may postpone this attempt. See `resend-probe.ts`. */
+  readonly probe?: (() => Promise<Postponement | null>) | undefined
 }
 
 export interface Attempt<Result> extends SendConditions {
@@ -113,6 +117,7 @@ export type Refusal =
   | { readonly type: "already-granted"; readonly response: Recorded<"granted"> }
   | { readonly type: "already-rejected"; readonly response: Recorded<"rejected"> }
   | { readonly type: "unprepared"; readonly cause: CauseCode }
+  | Postponement
 
 /** The causes of attempts that were withdrawn, and haven't failed. */
 export const GOING_TO_SLEEP: CauseCode = "going_to_sleep"
@@ -126,6 +131,8 @@ export interface SendHistory {
   readonly unknownOutcomes: number
   readonly granted: Recorded<"granted"> | null
   readonly rejected: Recorded<"rejected"> | null
+  /** The HTTP status that the newest of them got. The log may only have its OAuth error code. */
+  readonly lastStatus?: number | undefined
 }
 
 type Recorded<Type> = RecordedAnswer & { readonly outcome: Extract<Outcome, { type: Type }> }
@@ -162,6 +169,8 @@ export async function sendIfAllowed<Result>(
     const verdict = maySend(state)
     gate.log?.debug?.(SEND_VERDICT_LOG_EVENT, { verdict, lock: state.lock })
     if (verdict === "ask-quorum" && !hasConnected && !state.isInWindow) {
+      const postponement = isGatewayError(history.lastStatus) ? await attempt.probe?.() : null
+      if (postponement != null) return attempt.refuse(postponement, history)
       // Otherwise the network could return between a failed confirmation and the request, and each
       // retry during an outage of the server would cost a log entry or a read of the storage.
       const cause = await attempt.tryConnection()
@@ -328,7 +337,8 @@ async function readHistory(
     if (outcome.type === "rejected") history = { ...history, rejected: { ...answer, outcome } }
     if (!isUnknown(outcome)) history = { ...history, unknownOutcomes: history.unknownOutcomes - 1 }
   }
-  return history
+  const last = answers.toSorted((a, b) => a.key.lock - b.key.lock || a.key.attempt - b.key.attempt)
+  return { ...history, lastStatus: last.at(-1)?.exchange.response?.status }
 }
 
 function isUnknown(outcome: Outcome): boolean {

@@ -119,6 +119,7 @@ export class OfflineSender {
       case "worker-busy":
         return ended({ type: "unsent", cause: "courier_busy" })
       case "unprepared":
+      case "postponed":
         return ended({ type: "unsent", cause: refusal.cause })
       case "paused":
         return ended({ type: "unsent", cause: GOING_TO_SLEEP })

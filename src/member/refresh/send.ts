@@ -10,7 +10,7 @@ import {
   type TokenTarget,
 } from "../../core/oauth/targets.ts"
 import type { CauseCode, Exchange, PreparedRequest } from "../../core/oauth/types.ts"
-import { allowsEarlyResend } from "../../core/refresh/planner/early-resend.ts"
+import { allowsEarlyResend, withoutEarlyResend } from "../../core/refresh/planner/early-resend.ts"
 import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { disputing, SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
@@ -24,7 +24,7 @@ import type {
 } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports/refresh-worker.ts"
-import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
+import type { ProbeResponse, TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { type CommitConfirmation, Confirmation } from "../raft/confirmation.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { CurrentEndpoint } from "../types.ts"
@@ -118,6 +118,10 @@ export class RefreshSender {
     } catch (error) {
       return preparationFailureCause(error)
     }
+  }
+
+  async probe(signal: AbortSignal): Promise<ProbeResponse | null> {
+    return (await this.#options.endpoint()?.probe?.(signal)) ?? null
   }
 
   /**
@@ -308,6 +312,8 @@ export class RefreshSender {
         return "busy"
       case "unprepared":
         return { type: "unsent", cause: refusal.cause }
+      case "postponed":
+        return refusal
       case "paused":
         return { type: "unsent", cause: GOING_TO_SLEEP }
       case "spent-by-peer":
@@ -437,7 +443,7 @@ export class RefreshSender {
       return entry
     if (!allowsEarlyResend(entry.report) || this.#resultBuilder.answerOf(newest) !== null)
       return entry
-    return { ...entry, report: { ...entry.report, cause: "courier_died" } }
+    return { ...entry, report: withoutEarlyResend(entry.report) }
   }
 }
 

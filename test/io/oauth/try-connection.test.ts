@@ -1,6 +1,12 @@
+import { once } from "node:events"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
+
 import { afterEach, expect, onTestFinished, test, vi } from "vitest"
 
+import { providerSettings } from "../../../cluster/simulate/story/login.ts"
 import { ORDER_SEND_TIMEOUT_MS } from "../../../src/core/refresh/timings.ts"
+import { tokenEndpoint } from "../../../src/io/oauth/token-endpoint.ts"
 import { tryConnection } from "../../../src/io/oauth/try-connection.ts"
 import { acceptingServer, rawServer, reply } from "./misbehaving.ts"
 import { closeAll, closeLater, PAIR, send } from "./sending.ts"
@@ -45,4 +51,35 @@ test("that limit doesn't apply to a response", async () => {
   )
 
   expect((await send(server.url, 120_000)).response?.status).toBe(200)
+})
+
+test("a probe is a HEAD request with the provider's headers, and without a secret", async () => {
+  const requests: unknown[] = []
+  const server = createServer(({ headers, method, url }, response) => {
+    requests.push({ headers, method, url })
+    response.writeHead(503, { "retry-after": "7" }).end()
+  })
+  await once(server.listen(0, "127.0.0.1"), "listening")
+  onTestFinished(() => void server.close())
+  const { port } = server.address() as AddressInfo
+  const settings = {
+    ...providerSettings({ type: "strict" }),
+    tokenEndpoint: `http://127.0.0.1:${port}/token`,
+    clientAuthentication: "client_secret_basic",
+  } as const
+  const { probe } = tokenEndpoint({ settings, clientSecret: "the-secret" })
+  const headers = [
+    ["x-tenant", "one"],
+    ["Authorization", "Basic the-secret"],
+  ] as const
+
+  const response = await probe(signal, { headers })
+
+  expect(response).toEqual({ status: 503, headers: expect.arrayContaining([["retry-after", "7"]]) })
+  expect(requests).toMatchObject([
+    { method: "HEAD", url: "/token", headers: { "x-tenant": "one" } },
+  ])
+  expect(JSON.stringify(requests)).not.toMatch(/secret|authorization/i)
+  await once(server.close(), "close")
+  expect(await probe(signal)).toBeNull()
 })

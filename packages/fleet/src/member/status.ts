@@ -7,7 +7,12 @@ import { isQuorateError } from "#base/errors"
 import { withCorrectedIssueDate } from "#internal/core/refresh/issue-date"
 import type { ClusterStatus, CurrentToken } from "#internal/core/ports/coordinator"
 import type { RefreshWorker } from "#internal/core/ports/refresh-worker"
-import { loginStage, loginStatus, type LoginView, inDoubtResendAtMs } from "#internal/member/status"
+import {
+  loginStage,
+  loginStatus,
+  type LoginView,
+  inDoubtAttemptAtMs,
+} from "#internal/member/status"
 import type { StageInput, StageSince } from "#internal/member/status-changes"
 import { FLEET_MEMBER } from "./compare-records.ts"
 
@@ -55,7 +60,7 @@ export function fleetStatus(
   const { failures, provider, lock } = stateMachine.state
   const isWanted = planner.needsRefresh || failures > 0
   const usualMs = isWanted ? (planner.heldUntil(at) ?? planner.nextWakeAt) : null
-  const nextMs = lock?.doubt == null ? usualMs : inDoubtResendAtMs(view)
+  const nextMs = lock?.doubt == null ? usualMs : inDoubtAttemptAtMs(view)
   const login = loginStatus(view, since, token, provider?.settings ?? null, nextMs)
   return {
     ...login,

@@ -398,3 +398,18 @@ test(
     expect(await badDays(200, false)).toEqual([])
   },
 )
+
+test("a process probes a server that is down, and resends within a grace period of 30 s", async () => {
+  const fleet = new WatchedFleet()
+  await fleet.logIn()
+  await fleet.runFor(MINUTE_MS)
+  fail(fleet, 502)
+  fleet.need(0)
+  await fleet.runFor(24_000)
+
+  fail(fleet, null)
+  await fleet.runFor(5_000)
+
+  expect(fleet.generations()).toEqual([2, 2, 2])
+  expect(fleet.sent).toHaveLength(2)
+})

@@ -70,6 +70,11 @@ export function isUndeliveredResponse(status: number, text: string): boolean {
   return UNREACHED.includes(status) || (status >= 500 && UNREACHED_PAGE.test(text.slice(0, 1_000)))
 }
 
+/** True for the statuses with which a proxy reports that its server is away (RFC 9110 §15.6). */
+export function isGatewayError(status: number | undefined): boolean {
+  return status === 502 || status === 503 || status === 504
+}
+
 export function meaningOfStatus(status: number): StatusMeaning {
   const meaning = MEANINGS.get(status)
   if (meaning !== undefined) return meaning

@@ -14,7 +14,9 @@ import { backoffMs } from "./retry-times.ts"
 import type { PlannerView, StepOutput } from "./step-output.ts"
 
 /** The time from one attempt to connect to the next while a caller waits, in ms. */
-const AWAITED_PAUSE_MS = [2_000, 4_000] as const
+export const AWAITED_PAUSE_MS = [2_000, 4_000] as const
+/** If a resend couldn't be sent, it is tried again after this time and the usual backoff, in ms. */
+export const RESEND_RETRY_MS = 5_000
 /** A caller counts as waiting for this long after its demand, in ms. It repeats that in time. */
 const AWAITED_MS = 16_000
 /** Without a storage witness a lock is cheap, and the backoff between this many is short. */

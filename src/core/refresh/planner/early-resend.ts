@@ -6,7 +6,8 @@
  * request, now or later, the login is lost whenever the holder resends. But many servers that count
  * as strict have a grace period, and there only an early resend saves the login.
  *
- * An overloaded server may use the token for any request that it fails, so these resends are few.
+ * An overloaded server may use the token for any request that it fails, so these resends are few,
+ * and a probe postpones them while a gateway says that the server is away (`resend-probe.ts`).
  * docs/concepts/guarantees.md states what they can cost.
  */
 
@@ -78,6 +79,14 @@ export function allowsEarlyResend({
   // rejection of the token would have settled it.
   const kind = kindOfCode(cause)
   return kind === "dead" || (kind !== null && !spent && !isResent(sends))
+}
+
+/**
+ * Returns a report after which no release resends early. The log has only the cause to say that, so
+ * it gets the one of a request that was never answered.
+ */
+export function withoutEarlyResend<T extends { readonly cause: CauseCode }>(report: T): T {
+  return { ...report, cause: "courier_died" }
 }
 
 /**

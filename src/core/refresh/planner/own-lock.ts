@@ -15,8 +15,9 @@ import type {
   RefreshLock,
   LockNumber,
 } from "../types.ts"
-import { reconnectFromMs } from "./connection-retry.ts"
+import { reconnectFromMs, RESEND_RETRY_MS } from "./connection-retry.ts"
 import { type EarlyResend, earlyResendFromMs, ownResendFromMs } from "./early-resend.ts"
+import { type Postponement, ProbePauses } from "./resend-probe.ts"
 import type { LockWithGiveUpTime, LastResort } from "./resend-rules.ts"
 import { rankOfSends } from "../send-count.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
@@ -62,6 +63,10 @@ export interface OwnContext {
   readonly known: LockWithGiveUpTime | null
   /** True if a request under that lock would now be within the server's grace window. */
   readonly isInWindow: boolean
+  /** Until when a probe may postpone a resend, on the monotonic clock. */
+  readonly probingEndsAt: number
+  /** True if a caller waits, here or on another member. */
+  readonly isAwaited: boolean
   /** True if this run has the newest entries of the log and hears a leader. */
   readonly heard: boolean
   /**
@@ -78,8 +83,6 @@ export interface OwnContext {
 
 /** If the refresh worker is still busy, look again after this time. */
 const BUSY_CHECK_MS = 250
-/** If a further request couldn't be sent, try again after this time and the usual backoff. */
-const RESEND_RETRY_MS = 5_000
 
 export class OwnLock {
   readonly #self: MemberId
@@ -91,6 +94,9 @@ export class OwnLock {
   #sendsBeforeResend = Infinity
   /** Infinity unless the newest request under this lock has failed to connect. */
   #reconnectFromMs = Infinity
+  #probes: ProbePauses
+  /** When the next probe is due, as of the last step. */
+  #nextProbeMs = -Infinity
   #isAllowedOnce = false
   /** False while the lock is known only from the disk, where later entries may follow it. */
   #wasCurrent = false
@@ -101,6 +107,7 @@ export class OwnLock {
   constructor(self: MemberId, random: Random) {
     this.#self = self
     this.#random = random
+    this.#probes = new ProbePauses(random)
   }
 
   /**
@@ -117,6 +124,8 @@ export class OwnLock {
       this.#failures = 0
       this.#resendAfterMs = -Infinity
       this.#reconnectFromMs = Infinity
+      this.#probes = new ProbePauses(this.#random)
+      this.#nextProbeMs = -Infinity
       this.#wasCurrent = ours
       this.#report = null
     }
@@ -154,12 +163,21 @@ export class OwnLock {
     this.#reconnectFromMs = reconnectFromMs(cause, at.now)
     const againMs = at.now + backoffMs(this.#failures, this.#random)
     if (lock.doubt === null) this.#phase = { type: "unsent", cause, againMs }
-    else {
-      const entry = this.#report
-      this.#phase = entry === null ? { type: "reported" } : { type: "reporting", entry }
-      this.#resendAfterMs = againMs + RESEND_RETRY_MS
-      this.#sendsBeforeResend = Infinity
-    }
+    else this.#withdrawResend(againMs + RESEND_RETRY_MS)
+  }
+
+  /** A resend wasn't sent, because its probe has met a gateway error. */
+  postponed(lock: LockNumber, why: Postponement, probingEndsAt: number, at: ClockReadings): void {
+    if (this.#number !== lock) return
+    this.#probes.postponed(why, probingEndsAt, at)
+    this.#withdrawResend(-Infinity)
+  }
+
+  #withdrawResend(againMs: number): void {
+    const entry = this.#report
+    this.#phase = entry === null ? { type: "reported" } : { type: "reporting", entry }
+    this.#resendAfterMs = againMs
+    this.#sendsBeforeResend = Infinity
   }
 
   /**
@@ -189,7 +207,8 @@ export class OwnLock {
    * of the last request.
    */
   get resendAfterMs(): number {
-    return this.#number === null || this.isUnreported ? -Infinity : this.#resendAfterMs
+    if (this.#number === null || this.isUnreported) return -Infinity
+    return Math.max(this.#resendAfterMs, this.#nextProbeMs)
   }
 
   /** True while this member's request, or its outcome, is on its way. */
@@ -255,12 +274,12 @@ export class OwnLock {
     return step?.type === "wait" ? { ...report, resendMs: step.untilMs } : (step ?? report)
   }
 
-  #send(lock: RefreshLock): OwnStep {
+  #send(lock: RefreshLock, probeForMs = 0): OwnStep {
     const consent = this.#isAllowedOnce
     this.#reconnectFromMs = Infinity
     this.#isAllowedOnce = false
     this.#phase = { type: "working" }
-    return { type: "spend", lock, consent }
+    return { type: "spend", lock, consent, ...(probeForMs > 0 && { probeForMs }) }
   }
 
   #judge(lock: RefreshLock, cause: CauseCode | null = null): OwnStep {
@@ -280,7 +299,8 @@ export class OwnLock {
   }
 
   #resend(lock: LockWithGiveUpTime, context: OwnContext, at: ClockReadings): OwnStep {
-    const { policy, currentPair, wanted, heard, refused } = context
+    const { policy, currentPair, wanted, heard, refused, probingEndsAt } = context
+    this.#nextProbeMs = this.#probes.nextMs(probingEndsAt, context.isAwaited)
     if (this.#isAllowedOnce) return this.#send(lock)
     // Only the newest state of the log justifies the risk of a second request. The state on a
     // restored disk may be older. But a grace window can't wait for a leader.
@@ -292,13 +312,14 @@ export class OwnLock {
     const sends = rankOfSends(lock.doubt?.sends ?? 0)
     const isEarly = earlyResendFromMs(settings, lock, currentPair, at.wall) !== null
     if (isEarly && sends > this.#sendsBeforeResend) this.#resendAfterMs = -Infinity
-    const fromMs = Math.max(at.now + (againMs - at.wall), this.#resendAfterMs)
+    const fromMs = Math.max(at.now + (againMs - at.wall), this.#resendAfterMs, this.#nextProbeMs)
     if (fromMs > at.now) return { type: "wait", untilMs: fromMs }
     if (refused !== null) return this.#refuse(lock, refused, at)
     // The next request waits until this one can't arrive any more, unless the log counts this one
     // with a failure that allows an early resend.
     this.#sendsBeforeResend = sends
     this.#resendAfterMs = at.now + REQUEST_LIFE_MS
-    return this.#send(lock)
+    this.#probes.attemptBegins(at)
+    return this.#send(lock, probingEndsAt - at.now)
   }
 }

@@ -9,11 +9,13 @@ import { withCorrectedIssueDate } from "../issue-date.ts"
 import { lacksRefreshToken } from "../state/members.ts"
 import { NO_LOCK } from "../types.ts"
 import { handledElsewhereUntil, type PlannerParts } from "./parts.ts"
+import { probingEndsAt } from "./resend-probe.ts"
 import { isInGraceWindow } from "./resend-rules.ts"
 import type { PlannerView } from "./step-output.ts"
 
 export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
-  const { consent, needs, offline, options, output, own, retryTimes, uncommitted } = parts
+  const { connection, consent, needs, offline, options, output, own, retryTimes, uncommitted } =
+    parts
   const { at, isCaughtUp, leader, state } = view
   const { pair: currentPair, provider } = withCorrectedIssueDate(state, at)
   // The next pair is on its way to the log and may hold the same refresh token under newer keys.
@@ -36,7 +38,11 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   const context = { policy, currentPair, lastResort, earlyResend, wanted, heard, mayRetry, refused }
   const known = parts.uncommittedDoubt.addTo(lock, at)
   const isInWindow = isInGraceWindow(policy, known, at.wall)
-  const step = own.next(lock, { ...context, known, isInWindow }, at)
+  const probing = {
+    probingEndsAt: probingEndsAt(state.lock, lock, at),
+    isAwaited: connection.isAwaited(at),
+  }
+  const step = own.next(lock, { ...context, ...probing, known, isInWindow }, at)
   switch (step?.type) {
     case undefined:
       return

@@ -21,6 +21,7 @@ import type {
 } from "../types.ts"
 import type { EarlyResend } from "./early-resend.ts"
 import type { RefreshPolicy } from "./refresh-policy.ts"
+import type { Postponement } from "./resend-probe.ts"
 
 export type PlannerInput =
   /** An entry was applied. `ours` is true if this run has proposed it. */
@@ -86,6 +87,8 @@ export type PlannerInput =
    * an in-doubt refresh.
    */
   | { readonly type: "unsent"; readonly lock: RefreshLock; readonly cause: CauseCode }
+  /** A resend under this member's refresh lock was not sent. See `resend-probe.ts`. */
+  | (Postponement & { readonly lock: RefreshLock })
   /** A local fallback attempt has finished. If `end` is null, it brought the pair in `result`. */
   | {
       readonly type: "offline-ended"
@@ -122,7 +125,13 @@ export type PlannerEffect =
    * Send the refresh token under this refresh lock, which this member holds. If the refresh is in
    * doubt, the token is sent again. `consent` is true if the user accepted what that may cost.
    */
-  | { readonly type: "spend"; readonly lock: RefreshLock; readonly consent: boolean }
+  | {
+      readonly type: "spend"
+      readonly lock: RefreshLock
+      readonly consent: boolean
+      /** For how long a probe may still postpone this resend. Absent if none may. */
+      readonly probeForMs?: number
+    }
   /**
    * Look this refresh lock up in the journal, because an earlier run of this profile may have used
    * it. `cause` says why no request was sent, if none was.

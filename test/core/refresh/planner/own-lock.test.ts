@@ -21,6 +21,8 @@ const CONTEXT: OwnContext = {
   wanted: true,
   known: null,
   isInWindow: false,
+  probingEndsAt: -Infinity,
+  isAwaited: false,
   heard: true,
   mayRetry: false,
   refused: null,
