@@ -71,9 +71,9 @@ export function causeReference(): string {
 /** Makes the table with the texts that users see for each problem of the storage witness. */
 export function storageProblemReference(): string {
   const { unknown: _, ...problems } = stageTexts().storageProblems
-  const rows = Object.entries(problems).map(([name, texts]) => [
-    `\`${name}\``,
-    ...texts.map((text) => inMarkdown(text)),
-  ])
+  const rows = Object.entries(problems).map(([name, [cause, fix, overProtocol = {}]]) => {
+    const fixes = Object.entries(overProtocol).map(([protocol, text]) => `${protocol}: ${text}`)
+    return [`\`${name}\``, inMarkdown(cause), inMarkdown([fix, ...fixes].join(". "))]
+  })
   return table(["Problem", "Explanation for the user", "Fix"], rows)
 }

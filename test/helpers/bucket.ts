@@ -22,6 +22,8 @@ export interface Bucket {
   hasObjectLock: boolean
   /** The conditions that the bucket doesn't check. */
   ignored: readonly string[]
+  /** What the bucket expects around an ETag in `If-Match`. */
+  quote: string
   /** The next requests get these responses. */
   readonly refusals: (readonly [status: number, code: string, message?: string])[]
 }
@@ -49,7 +51,10 @@ export async function startBucket(tls?: { cert: string; key: string }): Promise<
         const [match, noneMatch] = ["if-match", "if-none-match"].map(
           (name) => !bucket.ignored.includes(name) && headers[name],
         )
-        if ((match && match !== (old && `"${md5(old)}"`)) || (noneMatch && old))
+        if (
+          (match && match !== (old && bucket.quote + md5(old) + bucket.quote)) ||
+          (noneMatch && old)
+        )
           return fail(412, "PreconditionFailed")
         bucket.objects.set(url, body)
       }
@@ -69,6 +74,7 @@ export async function startBucket(tls?: { cert: string; key: string }): Promise<
     keyId: "key",
     hasObjectLock: false,
     ignored: [],
+    quote: '"',
     refusals: [],
   }
   return bucket

@@ -29,9 +29,20 @@ const WITHOUT_STORAGE: ClusterStatus = {
 
 test("a timeout names the problem of the storage witness, if that costs the quorum", () => {
   const { hint } = timedOut({ ...WITHOUT_STORAGE, nextAttemptAt: Date.now() + 60_000 })
-  expect(hint).toMatch(/the storage denies access.*SSH_AUTH_SOCK/)
+  expect(hint).toMatch(/the storage denies access.*allow writing/)
   expect(hint).not.toContain("next attempt")
   expect(timedOut({ ...WITHOUT_STORAGE, quorum: true, cause: null }).hint).not.toContain("storage")
+})
+
+test.for([
+  ["SSH", "SSH_AUTH_SOCK"],
+  ["HTTPS", "credential.helper"],
+  ["S3", "bucket's keys"],
+])("a denial over %s gets only its own remedy", ([protocol, remedy]) => {
+  const status = { ...WITHOUT_STORAGE, storageWitnessDetail: `${protocol}: no access` }
+  const remedies = /SSH_AUTH_SOCK|credential\.helper|bucket's keys/g
+  for (const text of [timedOut(status).hint, describeStage(status).action])
+    expect(text?.match(remedies)).toEqual([remedy])
 })
 
 test("a timeout without any peer says that the addresses may have changed", () => {

@@ -1,8 +1,8 @@
 /** The storage of a storage witness: one object, such as a git ref or a key in a bucket. */
 
-import type { StorageProblem, StorageWarning } from "../status/storage-texts.ts"
+import type { StorageProblem, StorageProtocol, StorageWarning } from "../status/storage-texts.ts"
 
-export type { StorageProblem, StorageWarning }
+export type { StorageProblem, StorageProtocol, StorageWarning }
 
 /** The largest object that is read or written, in bytes. */
 export const OBJECT_BYTES_MAX: number = 4 * 1_024 * 1_024

@@ -257,7 +257,7 @@ export function describeStorageFailure(
   texts: AllStageTexts,
   said?: string,
 ): Fault {
-  const [usual, fix] = describeStorageProblem(problem, texts.storageProblems)
+  const [usual, fix] = describeStorageProblem(problem, texts.storageProblems, said)
   const detail = fill(texts.storageDetail, { cause: said ? `${usual} (${said})` : usual })
   return { detail, action: capitalized(fill(texts.storageAction, { fix })) }
 }

@@ -17,6 +17,7 @@ export type StorageProblem =
   | "wrong_clock"
   | "no_credentials"
   | "denied"
+  | "depends_on_login"
   | "not_found"
   | "no_swap"
   | "missing"
@@ -28,8 +29,13 @@ export type StorageProblem =
 /** Why a storage that works needs attention. */
 export type StorageWarning = "local_path" | "other_url" | "synced_folder"
 
+/** How a storage is reached. Each protocol has its own credentials, and so its own remedies. */
+export type StorageProtocol = "SSH" | "HTTPS" | "S3"
+
+type Fixes = Readonly<Partial<Record<StorageProtocol, string>>>
+
 export type StorageTexts = Readonly<
-  Record<StorageProblem, readonly [cause: string, fix: string]> & {
+  Record<StorageProblem, readonly [cause: string, fix: string, overProtocol?: Fixes]> & {
     /** The fix for a problem that only a newer release knows. */
     unknown: string
   }
@@ -49,10 +55,13 @@ export const STORAGE_EN: StorageTexts = {
     "the repository is in a synchronized folder, so each device would vote in its own copy, and both could use the same refresh token",
     "use a repository on a git host, or a bucket",
   ],
-  no_git: ["git isn't installed", "install git, and put it in the PATH of this program"],
+  no_git: [
+    "this program finds no working git in its PATH",
+    "install git 2.20 or newer. If you have it, add its folder to the PATH of this program, which may differ from your shell's",
+  ],
   git_failed: [
     "git has failed",
-    "run `git ls-remote URL` as this user, and correct what it reports",
+    "run `git ls-remote URL` as this user, and correct what it reports. quorate needs git 2.20 or newer",
   ],
   failed_here: [
     "the attempt has failed on this device",
@@ -77,15 +86,31 @@ export const STORAGE_EN: StorageTexts = {
   ],
   denied: [
     "the storage denies access",
-    "check that the credentials allow writing. For SSH, use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK). To replace a bucket's keys, repeat the setup with the new ones",
+    "check that this device has credentials for the storage, and that they allow writing",
+    {
+      SSH: "give this device's SSH key write access. Use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK)",
+      HTTPS:
+        "save an access token with write access in git's credential helper (credential.helper), or use the repository's SSH address",
+      S3: "check that the bucket's keys allow reading, writing and listing. To replace them, repeat the setup with the new ones",
+    },
+  ],
+  depends_on_login: [
+    "git's credentials for the repository come from this login, so an expired token couldn't be refreshed",
+    "use the repository's SSH address with a deploy key, or give git an access token of its own for this repository",
   ],
   not_found: [
     "the repository or bucket doesn't exist, or these credentials have no access to it",
-    "check the URL and the account, or create it. git settings for a single folder (includeIf) don't apply to quorate",
+    "check the URL and the account, or create it",
+    {
+      SSH: "check the URL and which key SSH presents, or create the repository. git settings for a single folder (includeIf) don't apply to quorate",
+      HTTPS:
+        "check the URL and the account in git's credential helper, or create the repository. git settings for a single folder (includeIf) don't apply to quorate",
+      S3: "check the bucket's name, region and endpoint in the URL, or create the bucket",
+    },
   ],
   no_swap: [
-    "the storage doesn't reject a stale write, so two devices could use the same refresh token",
-    "use a git repository, or a bucket that supports conditional writes",
+    "the storage lacks the standard conditional writes that keep two devices from using the same refresh token",
+    "use a git repository, or a bucket that supports them",
   ],
   missing: [
     "its object isn't at this URL",
@@ -118,8 +143,14 @@ export const STORAGE_ZH: StorageTexts = {
     "仓库位于同步文件夹中，每台设备会在各自的副本中投票，两台设备可能使用同一个刷新令牌",
     "请使用 git 托管服务上的仓库，或存储桶",
   ],
-  no_git: ["未安装 git", "请安装 git，并将其加入此程序的 PATH"],
-  git_failed: ["git 运行失败", "请以此用户身份运行 `git ls-remote URL`，并解决它报告的问题"],
+  no_git: [
+    "此程序在其 PATH 中找不到可用的 git",
+    "请安装 git 2.20 或更新版本。如果已经安装，请将其文件夹加入此程序的 PATH，它可能与 shell 的 PATH 不同",
+  ],
+  git_failed: [
+    "git 运行失败",
+    "请以此用户身份运行 `git ls-remote URL`，并解决它报告的问题。quorate 需要 git 2.20 或更新版本",
+  ],
   failed_here: ["此次尝试在本设备上失败", "请检查磁盘和临时文件夹，并查看日志"],
   disk_full: ["磁盘已满", "请释放一些磁盘空间"],
   unknown_host: ["SSH 不认识主机密钥，或密钥已更改", "请以此用户身份用 `ssh` 连接一次，并核对密钥"],
@@ -134,14 +165,30 @@ export const STORAGE_ZH: StorageTexts = {
   ],
   denied: [
     "存储拒绝访问",
-    "请确认凭据有写入权限。使用 SSH 时请用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）。如需更换存储桶的密钥，请用新密钥重新设置",
+    "请确认此设备有该存储的凭据，且凭据有写入权限",
+    {
+      SSH: "请为此设备的 SSH 密钥授予写入权限。请使用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）",
+      HTTPS:
+        "请在 git 的凭据助手（credential.helper）中保存有写入权限的访问令牌，或使用仓库的 SSH 地址",
+      S3: "请确认存储桶的密钥有读取、写入和列出权限。如需更换密钥，请用新密钥重新设置",
+    },
+  ],
+  depends_on_login: [
+    "git 访问该仓库的凭据来自此登录，因此令牌过期后将无法刷新",
+    "请使用仓库的 SSH 地址和部署密钥，或为 git 单独提供该仓库的访问令牌",
   ],
   not_found: [
     "仓库或存储桶不存在，或这些凭据无权访问它",
-    "请检查 URL 和账户，或创建它。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
+    "请检查 URL 和账户，或创建它",
+    {
+      SSH: "请检查 URL 以及 SSH 使用的密钥，或创建仓库。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
+      HTTPS:
+        "请检查 URL 以及 git 凭据助手中的账户，或创建仓库。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
+      S3: "请检查 URL 中存储桶的名称、区域和端点，或创建存储桶",
+    },
   ],
   no_swap: [
-    "存储不拒绝过时的写入，两台设备可能使用同一个刷新令牌",
+    "存储不支持标准的条件写入，无法防止两台设备使用同一个刷新令牌",
     "请使用 git 仓库，或支持条件写入的存储桶",
   ],
   missing: [
@@ -185,10 +232,22 @@ export function describeStorageWarning({
   return Object.hasOwn(WARNINGS, warning) ? WARNINGS[warning as StorageWarning] : null
 }
 
-/** @param problem may come from a newer release, through the status. */
+/** Puts the protocol before a storage's words, from where `describeStorageProblem` reads it. */
+export function detailOver(protocol: StorageProtocol | null, words: string): string {
+  return protocol === null ? words : `${protocol}: ${words}`
+}
+
+/**
+ * @param problem may come from a newer release, through the status.
+ * @param detail the storage's words, or a message that has them in parentheses.
+ */
 export function describeStorageProblem(
   problem: string,
   { unknown, ...texts }: StorageTexts = STORAGE_EN,
+  detail: string = "",
 ): readonly [cause: string, fix: string] {
-  return Object.hasOwn(texts, problem) ? texts[problem as StorageProblem] : [problem, unknown]
+  if (!Object.hasOwn(texts, problem)) return [problem, unknown]
+  const [cause, fix, overProtocol] = texts[problem as StorageProblem]
+  const protocol = /(?:^|\()(SSH|HTTPS|S3): /.exec(detail)?.[1] as StorageProtocol | undefined
+  return [cause, (protocol && overProtocol?.[protocol]) ?? fix]
 }

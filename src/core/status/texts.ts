@@ -59,7 +59,7 @@ export interface StageTexts {
   /** The other things to do in advance, mostly to finish the setup of a storage witness. */
   readonly precautions?: Readonly<(typeof EN_SETUP)["precautions"]>
   /** The cause and the fix of each problem of the storage witness. */
-  readonly storageProblems?: StorageTexts
+  readonly storageProblems?: Partial<StorageTexts>
   /**
    * Replaces the detail if the storage witness can't be used. `{cause}` is from `storageProblems`.
    */
@@ -97,6 +97,7 @@ export interface StageTexts {
 /** The texts of one language, including those that a translation may omit. */
 export type AllStageTexts = Required<StageTexts> & {
   readonly titles: Required<StageTexts["titles"]>
+  readonly storageProblems: StorageTexts
 }
 
 /** The texts that a web page shows. It has no storage witness to set up or repair. */

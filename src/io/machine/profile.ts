@@ -24,6 +24,7 @@ import { networkFileSystem } from "./file-system.ts"
 import { homeDirectory, requireHomeDirectory } from "./home.ts"
 import { readOrCreatePipePath, pipeSecret } from "./windows/pipe.ts"
 import { isInside, type SharedFolder, sharedFolder } from "./shared-folder.ts"
+import { refuseDuringStorageCheck } from "./storage-check.ts"
 import { restrictFolderToOwner, isWindows } from "./windows/access.ts"
 
 /**
@@ -174,6 +175,7 @@ export function openProfileDirectory(path: string): ProfileDirectory {
     const hint = code === "EACCES" ? OF_ANOTHER_USER : "Choose another directory."
     throw profileUnusable(path, `cannot be used (${code})`, hint, error)
   }
+  refuseDuringStorageCheck(real)
   if (!stat.isDirectory()) throw profileUnusable(path, "is not a directory", "Choose another one.")
   const uid = process.getuid?.()
   // Only an orchestrator such as Kubernetes leaves a directory like this: open to its group, and

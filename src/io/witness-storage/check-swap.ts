@@ -18,7 +18,7 @@ export async function verifyCompareAndSwap(probe: WitnessStorage): Promise<void>
   }
   const stale = (await probe.read())?.revision ?? (await write(null))
   const current = await write(stale)
-  expect(stale !== null && current !== null, "it rejected a write with the current revision")
+  if (stale === null || current === null) throw await currentRevisionRejected(probe, stale)
   expect((await write(stale)) === null, "it accepted a write with an old revision")
   expect((await write(null)) === null, "it created an object that already existed")
   expect((await probe.read())?.revision === current, "it didn't return the last write")
@@ -31,10 +31,27 @@ export async function verifyCompareAndSwap(probe: WitnessStorage): Promise<void>
  */
 export async function isSameObject(probe: WitnessStorage, other: WitnessStorage): Promise<boolean> {
   const bytes = randomBytes(32)
-  if ((await probe.swap((await probe.read())?.revision ?? null, bytes)) === null)
-    throw new StorageError("no_swap", "it rejected a write with the current revision")
+  const revision = (await probe.read())?.revision ?? null
+  if ((await probe.swap(revision, bytes)) === null)
+    throw await currentRevisionRejected(probe, revision)
   const found = await other.read()
   return found !== null && equalBytes(found.bytes, bytes)
+}
+
+/**
+ * Ceph compares `If-Match` with the ETag without its quotation marks. This only finds that out for
+ * the error: the protection against a second use of a token doesn't rest on such a deviation.
+ */
+async function currentRevisionRejected(
+  probe: WitnessStorage,
+  revision: string | null,
+): Promise<StorageError> {
+  const bare = /^"(.+)"$/.exec(revision ?? "")?.[1]
+  const written = bare && (await probe.swap(bare, randomBytes(32)).catch(() => null))
+  const detail = written
+    ? "it accepts If-Match only without the quotation marks that RFC 9110 requires"
+    : "it rejected a write with the current revision"
+  return new StorageError("no_swap", detail)
 }
 
 /**

@@ -1,9 +1,14 @@
 /** Finds out why git has failed, from what it, ssh and the host have printed. */
 
-import { StorageError, type StorageProblem } from "../../core/ports/witness-storage.ts"
+import {
+  StorageError,
+  type StorageProblem,
+  type StorageProtocol,
+} from "../../core/ports/witness-storage.ts"
+import { detailOver } from "../../core/status/storage-texts.ts"
 import { RateLimitError } from "./rate-limit.ts"
-import type { GitResult } from "./run-git.ts"
-import { storageWords } from "./words.ts"
+import { type GitResult, isGitTimeout } from "./run-git.ts"
+import { isNoise, storageWords } from "./words.ts"
 
 /** The cause is in the last lines. A host may print a banner before them. */
 const LINES_MAX = 4
@@ -13,6 +18,8 @@ const RATE_LIMIT = /(?:error:|HTTP) 429/
 const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
 const SSH_TIMEOUT = /^ssh: connect to host .* timed out/m
 const SSH_BLOCKED = "If this network blocks SSH, use another port or an HTTPS URL"
+const SSH_AGENT = "An SSH agent may be waiting for your approval"
+const CONFLICT = /stale info|but expected|incorrect old value|reference already exists/
 /** git's advice after this line would push the file's name out of the error. */
 const LOCK_FILE = /Unable to create '([^']{1,500}\.lock)': File exists/
 const NO_SPACE = /No space left on device|Disk quota exceeded|Out of diskspace/
@@ -33,8 +40,10 @@ const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
     /does not appear to be a git repository|repository .*(?:not found|does not exist)|project .*could not be found/i,
     "not_found",
   ],
+  // GitLab's maintenance, which comes with the words and the status code of a denial.
+  [/temporarily read.only|\(read.only\) maintenance/, "unavailable"],
   [
-    /denied|Authentication fail|could not read (?:Username|Password)|(?:error:|HTTP) 40[13]|read.only|not (?:allowed to push|authorized)|key has expired/i,
+    /denied|Authentication fail|could not read (?:Username|Password)|unable to get password|(?:error:|HTTP) 40[13]|read.only|write access|not (?:allowed to push|authorized)|key has expired/i,
     "denied",
   ],
   [/(?:error:|HTTP) 5\d\d|cannot lock ref/, "unavailable"],
@@ -46,9 +55,6 @@ const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
     "unreachable",
   ],
 ]
-/** What git and ssh print whatever the cause is, and a host's frame around its message. */
-const NOISE =
-  /^(?:[=\-*@\s]*$|To |Done$|hint:|debug\d:|Warning: Permanently added|error: failed to push|fatal: (?:Could not read from remote|early EOF|the remote end hung up)|\S+: unexpected disconnect|Please make sure you have|and the repository exists)/
 
 /** SSH has accepted none of the user's keys. A connection that is open already needs none. */
 export class SshDenial extends StorageError {
@@ -69,7 +75,7 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
     .split(/[\r\n]/)
     // `git push --porcelain` prints a flag and the refs before the reason.
     .map((line) => line.replace(/^(?:remote:|!\t\S+\t)/, "").trim())
-    .filter((line) => !NOISE.test(line))
+    .filter((line) => !isNoise(line))
     .slice(-SEARCHED.lines)
   const text = lines.map((line) => line.slice(0, SEARCHED.lineLength)).join("\n")
   if (RATE_LIMIT.test(text)) return new RateLimitError(storageWords(lines, secrets))
@@ -88,6 +94,32 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
   if (SSH_TIMEOUT.test(text)) return new StorageError(problem, `${detail}. ${SSH_BLOCKED}`)
   const isSshDenial = problem === "denied" && SSH_DENIAL.test(text)
   return isSshDenial ? new SshDenial(detail) : new StorageError(problem, detail)
+}
+
+/** True if a push has failed because the ref has another revision than the expected one. */
+export function isConflict({ stderr, stdout }: GitResult): boolean {
+  const output = `${stderr}\n${String(stdout)}`
+  // git 2.56 also reports a lock file as "reference already exists".
+  return CONFLICT.test(output) && !LOCK_FILE.test(output)
+}
+
+/**
+ * Adds what depends on the protocol to the error of a call.
+ *
+ * @param protocol is asked only if it matters.
+ */
+export async function withProtocol(
+  error: unknown,
+  protocol: () => Promise<StorageProtocol | null>,
+): Promise<unknown> {
+  if (!(error instanceof StorageError)) return error
+  const { message, problem } = error
+  if (problem === "denied" || problem === "not_found")
+    return new StorageError(problem, detailOver(await protocol(), message))
+  // ssh prints nothing while it waits for either.
+  if (isGitTimeout(error) && (await protocol()) === "SSH")
+    return new StorageError(problem, `${message}. ${SSH_AGENT}. ${SSH_BLOCKED}`)
+  return error
 }
 
 /** For a command that uses only this machine. */

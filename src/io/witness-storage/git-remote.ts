@@ -4,35 +4,44 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
+import type { StorageProtocol } from "../../core/ports/witness-storage.ts"
+import { isLocalPath } from "./local-path.ts"
 import type { GitResult } from "./run-git.ts"
 
 type Settings = Readonly<Record<string, string>>
 
+/** git has wanted credentials and got none. `credential.interactive=never` has its own words. */
+const NO_PASSWORD = /could not read (?:Username|Password)|unable to get password/
+
 export class GitRemote {
+  /** The URL without a user name that may be a token. */
+  readonly address: string
   /** What must not appear in an error. */
   readonly secrets: readonly string[] = []
-  readonly #address: string
-  readonly #user: { readonly asName: Settings; readonly asToken: Settings } | null = null
-  #isToken = false
+  /** The ways to present the user name, in the order in which they are tried. */
+  readonly #ways: readonly Settings[] = []
+  /** The index of the way that has worked last. */
+  #first = 0
 
   constructor(given: string) {
     const url = given.startsWith("https://") ? URL.parse(given) : null
-    this.#address = given
+    this.address = given
     if (url === null || url.username === "") return
     const { origin, username } = url
     const user = tryOrNull(() => decodeURIComponent(username)) ?? username
-    const basic = Buffer.from(`${user}:`).toString("base64")
+    // GitHub takes a token as the user name. GitLab takes it only as the password.
+    const basics = [`${user}:`, `oauth2:${user}`].map((one) => Buffer.from(one).toString("base64"))
     url.username = ""
-    this.#address = url.href
-    this.secrets = [username, user, basic]
-    this.#user = {
-      asName: { [`credential.${origin}.username`]: user },
-      asToken: {
+    this.address = url.href
+    this.secrets = [username, user, ...basics]
+    this.#ways = [
+      { [`credential.${origin}.username`]: user },
+      ...basics.map((basic) => ({
         [`http.${origin}.extraHeader`]: `Authorization: Basic ${basic}`,
         // git would send that header to the new address too.
         [`http.${origin}.followRedirects`]: "false",
-      },
-    }
+      })),
+    ]
   }
 
   /**
@@ -43,16 +52,21 @@ export class GitRemote {
     env: NodeJS.ProcessEnv,
     run: (address: string, env: NodeJS.ProcessEnv) => Promise<GitResult>,
   ): Promise<GitResult> {
-    if (this.#user === null) return run(this.#address, env)
-    if (!this.#isToken) {
-      const result = await run(this.#address, withSettings(env, this.#user.asName))
-      if (result.isOk || !result.stderr.includes("could not read Password")) return result
+    for (let index = this.#first; ; index += 1) {
+      const way = this.#ways[index]
+      const result = await run(this.address, way === undefined ? env : withSettings(env, way))
+      const lacksPassword = !result.isOk && NO_PASSWORD.test(result.stderr)
+      // A helper that was locked may have the password next time.
+      this.#first = lacksPassword ? 0 : index
+      if (!lacksPassword || index + 1 >= this.#ways.length) return result
     }
-    const result = await run(this.#address, withSettings(env, this.#user.asToken))
-    // A helper that was locked may have the password next time.
-    this.#isToken = !result.stderr.includes("could not read")
-    return result
   }
+}
+
+/** Returns null for a path. */
+export function protocolOf(url: string): StorageProtocol | null {
+  if (isLocalPath(url)) return null
+  return /^https?:\/\//.test(url) ? "HTTPS" : "SSH"
 }
 
 /** This variable is how `git -c` passes settings on. `GIT_CONFIG_COUNT` would need git 2.31. */

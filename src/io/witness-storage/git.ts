@@ -4,9 +4,14 @@
  * compare-and-swap, which the server repeats while it has locked the ref.
  */
 
-import type { WitnessStorage } from "../../core/ports/witness-storage.ts"
-import { gitError, localGitError } from "./git-error.ts"
-import { GitRemote } from "./git-remote.ts"
+import {
+  StorageError,
+  type StorageProtocol,
+  type WitnessStorage,
+} from "../../core/ports/witness-storage.ts"
+import { OWN_LOGIN_REFUSED } from "../machine/storage-check.ts"
+import { gitError, isConflict, localGitError, withProtocol } from "./git-error.ts"
+import { GitRemote, protocolOf } from "./git-remote.ts"
 import { isLocalPath } from "./local-path.ts"
 import { type GitResult, runGit } from "./run-git.ts"
 import { inScratchRepository, removeAbandonedRepositories } from "./scratch-repository.ts"
@@ -14,13 +19,14 @@ import { SshConnection } from "./ssh-connection.ts"
 
 const FILE = "witness"
 const LOCAL_REF = "refs/witness"
-const CONFLICT = /stale info|but expected|incorrect old value|reference already exists/
 
 export interface GitStorageOptions {
   /** Aborted when the storage is no longer needed. */
   readonly closing?: AbortSignal | undefined
   /** @defaultValue this process's environment */
   readonly env?: NodeJS.ProcessEnv | undefined
+  /** These are added to the environment, which may change between calls. */
+  readonly variables?: NodeJS.ProcessEnv | undefined
 }
 
 /** Runs git in the temporary repository of one call. */
@@ -35,7 +41,7 @@ export function gitStorage(
   url: string,
   name: string,
   deadline: () => AbortSignal,
-  { closing, env = process.env }: GitStorageOptions = {},
+  { closing, env = process.env, variables }: GitStorageOptions = {},
 ): WitnessStorage {
   const ref = `refs/quorate/${name}`
   const remote = new GitRemote(url)
@@ -50,22 +56,31 @@ export function gitStorage(
     await (cleanUp ??= removeAbandonedRepositories())
     const signal = deadline()
     return inScratchRepository(async (path) => {
+      // The user's settings may rewrite the URL (`insteadOf`).
+      const protocol = async (): Promise<StorageProtocol | null> => {
+        const args = ["ls-remote", "--get-url", "--", remote.address]
+        const used = await runGit(path, args, { env, signal: deadline() }).catch(() => null)
+        return protocolOf(used?.isOk === true ? String(used.stdout) : url)
+      }
       const local: Git["local"] = (args, input) => runGit(path, args, { env, input, signal })
       const configured = String((await local(["config", "--get", "core.sshCommand"])).stdout).trim()
-      return ssh.use(env, configured, (sshEnv) =>
+      const call = ssh.use(env, configured, (sshEnv) =>
         work({
           local,
           remote: (args, refspec) =>
             remote.contact(sshEnv, (address, remoteEnv) =>
               runGit(path, [...args, "--", address, refspec], {
-                env: remoteEnv,
+                env: { ...remoteEnv, ...variables },
                 secrets: remote.secrets,
                 signal,
                 sparesChildren,
-              }),
+              }).then(unlessOwnLoginAsked),
             ),
         }),
       )
+      return call.catch(async (error: unknown) => {
+        throw await withProtocol(error, protocol)
+      })
     })
   }
   return {
@@ -74,7 +89,9 @@ export function gitStorage(
         const options = ["-c", "gc.auto=0", "-c", "maintenance.auto=false"]
         const flags = ["--quiet", "--no-tags", "--no-recurse-submodules"]
         const fetched = await git.remote([...options, "fetch", ...flags], `${ref}:${LOCAL_REF}`)
-        if (!fetched.isOk && fetched.stderr.includes(`couldn't find remote ref ${ref}`)) return null
+        // git 2.20 begins this message with a capital letter.
+        const isMissing = fetched.stderr.toLowerCase().includes(`couldn't find remote ref ${ref}`)
+        if (!fetched.isOk && isMissing) return null
         if (!fetched.isOk) throw gitError(fetched, remote.secrets)
         const revision = textOf(await git.local(["rev-parse", LOCAL_REF]))
         const file = await git.local(["cat-file", "blob", `${revision}:${FILE}`])
@@ -90,12 +107,20 @@ export function gitStorage(
         const revision = usual === from ? await commit(1) : usual
         const flags = ["--porcelain", "--no-verify", "--no-signed", "--recurse-submodules=no"]
         const lease = `--force-with-lease=${ref}:${from ?? ""}`
-        const pushed = await git.remote(["push", ...flags, lease], `${LOCAL_REF}:${ref}`)
+        // A server that takes no push options would refuse those in the user's settings.
+        const push = ["-c", "push.pushOption=", "push", ...flags, lease]
+        const pushed = await git.remote(push, `${LOCAL_REF}:${ref}`)
         if (pushed.isOk) return revision
-        if (CONFLICT.test(String(pushed.stdout) + pushed.stderr)) return null
+        if (isConflict(pushed)) return null
         throw gitError(pushed, remote.secrets)
       }),
   }
+}
+
+/** A success doesn't count either: git would later wait for this helper before it asks the next. */
+function unlessOwnLoginAsked(result: GitResult): GitResult {
+  if (result.stderr.includes(OWN_LOGIN_REFUSED)) throw new StorageError("depends_on_login")
+  return result
 }
 
 /** The input of `git fast-import`. The commit names neither the user nor the real time. */

@@ -6,7 +6,7 @@ import { join } from "node:path"
 
 import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
-import { storageWords } from "./words.ts"
+import { isNoise, storageWords } from "./words.ts"
 
 export interface GitResult {
   readonly isOk: boolean
@@ -40,7 +40,11 @@ const OUTPUT_BYTES_MAX = 2 * OBJECT_BYTES_MAX
 /** How many lines of git's output the error of a timeout quotes. */
 const LAST_LINES = 2
 
-export const GIT_TIMEOUT = "git didn't finish in time"
+const GIT_TIMEOUT = "git didn't finish in time"
+
+export function isGitTimeout(error: unknown): error is StorageError {
+  return error instanceof StorageError && error.message.startsWith(GIT_TIMEOUT)
+}
 
 /**
  * An AppImage's launcher names the application's own libraries, which don't fit the system's git.
@@ -92,7 +96,9 @@ export function runGit(
       // a secret, which wouldn't be recognized.
       const lines = String(Buffer.concat(stderr))
         .split("\n")
-        .slice(-1 - LAST_LINES, -1)
+        .slice(0, -1)
+        .filter((line) => !isNoise(line))
+        .slice(-LAST_LINES)
       const words = storageWords(lines, secrets)
       reject(
         new StorageError("unreachable", words === "" ? GIT_TIMEOUT : `${GIT_TIMEOUT}: ${words}`),

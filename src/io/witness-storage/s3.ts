@@ -17,6 +17,7 @@ import {
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
 import { sendSmallRequest, usesProxy } from "../http/small-request.ts"
+import { detailOver } from "../../core/status/storage-texts.ts"
 import { RateLimitError } from "./rate-limit.ts"
 import { storageWords } from "./words.ts"
 import { parseCause } from "../../core/refresh/causes.ts"
@@ -156,10 +157,10 @@ async function errorOf(response: Response, keys: BucketKeys): Promise<StorageErr
   const askedMs = retryAfterMs([...headers], Date.now()) ?? 0
   if (status === 429) return new RateLimitError(detail, askedMs)
   if (status === 501) return new StorageError("no_swap", detail)
-  if (code === "NoSuchBucket") return new StorageError("not_found", detail)
+  if (code === "NoSuchBucket") return new StorageError("not_found", detailOver("S3", detail))
   if (code === "RequestTimeTooSkewed") return new StorageError("wrong_clock", detail)
   if (status === 401 || status === 403 || INVALID_KEYS.includes(code))
-    return new StorageError("denied", detail)
+    return new StorageError("denied", detailOver("S3", detail))
   return new StorageError(status >= 500 ? "unavailable" : "refused", detail, askedMs)
 }
 

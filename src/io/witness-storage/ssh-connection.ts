@@ -14,13 +14,11 @@ import { tryOrNull } from "../../core/base/errors.ts"
 import { StorageError } from "../../core/ports/witness-storage.ts"
 import { SshDenial } from "./git-error.ts"
 import { shellWord } from "./git-remote.ts"
-import { GIT_TIMEOUT } from "./run-git.ts"
+import { isGitTimeout } from "./run-git.ts"
 import { SCRATCH_PREFIX } from "./scratch-repository.ts"
 
 /** How long the connection stays open after a call, in seconds. */
 const PERSIST_S = 5
-/** Less than the deadline of a call, so that ssh reports a blocked port before git is ended. */
-const CONNECT_S = 15
 /** How long ssh may take to end the connection, in ms. That needs no network. */
 const EXIT_MS = 1_000
 /** The first word of a command that starts OpenSSH. git recognizes it by that name too. */
@@ -58,9 +56,9 @@ export class SshConnection {
   ): Promise<T> {
     // The order is git's own.
     const given = env["GIT_SSH_COMMAND"] || configured || shellWord(env["GIT_SSH"] || "ssh")
-    const limit = /ConnectTimeout/i.test(given) ? "" : ` -o ConnectTimeout=${CONNECT_S}`
-    // Nobody would see a question for a passphrase or about the host's key.
-    const command = withOptions(given, `-o BatchMode=yes${limit}`)
+    // Nobody would see a question for a passphrase or about the host's key. There is no
+    // `ConnectTimeout`: it counts for each address, and on macOS it turns off VPN on demand.
+    const command = withOptions(given, "-o BatchMode=yes")
     const unshared = OPENSSH.test(given) ? { ...env, GIT_SSH_COMMAND: command } : env
     // OpenSSH for Windows can't share a connection.
     if (process.platform === "win32") return call(unshared)
@@ -157,7 +155,7 @@ function afterDenial<T>(next: (denial: SshDenial) => Promise<T>): (error: unknow
 }
 
 function mentionSharing(error: unknown): never {
-  if (!(error instanceof StorageError) || !error.message.startsWith(GIT_TIMEOUT)) throw error
+  if (!isGitTimeout(error)) throw error
   const detail = `${error.message}. If your SSH command shares connections (ControlMaster), turn that off for this host`
   throw new StorageError(error.problem, detail)
 }

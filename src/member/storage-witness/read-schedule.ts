@@ -173,7 +173,9 @@ export class ReadSchedule {
   /** A read or a write has failed, or the object can't be used. */
   failed({ problem, retryAfterMs }: StorageError): void {
     // Hosts answer "not found" to credentials that have no access, so that is a denial too.
-    const reason = problem === "denied" || problem === "not_found" ? "denied" : "failed"
+    const reason = ["denied", "not_found", "depends_on_login"].includes(problem)
+      ? "denied"
+      : "failed"
     // The time for which a call has waited in vain is part of the pause.
     const atMs = problem === "unreachable" ? this.#startedAtMs : this.#clock.nowMs()
     const skipped = reason === "failed" ? this.#skipped : null

@@ -294,14 +294,15 @@ function buildWorker(
 /** Adds the setup of a storage witness, and the witness itself if the profile has one. */
 function withStorage(
   member: ClusterCoordinatorOptions,
-  { atRest }: Profile,
+  { atRest, directory: { path } }: Profile,
   { settings, witness }: BuildMemberOptions,
 ): ClusterCoordinatorOptions {
   const url = settings.cluster.witnessStorage ?? null
   return {
-    ...(witness?.useWitnessStorage(member, atRest, url, settings.cluster.witnessKeys) ?? member),
+    ...(witness?.useWitnessStorage(member, atRest, url, settings.cluster.witnessKeys, path) ??
+      member),
     setUpStorage: async (self, request) =>
-      (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, request),
+      (await loadWitnessStorage()).setUpWitnessStorage(self, atRest, request, path),
   }
 }
 

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { QuorateError } from "../../core/base/errors.ts"
+import { QuorateError, tryOrNull } from "../../core/base/errors.ts"
 import type { CommandArgument } from "../../core/ports/commands.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import {
@@ -15,7 +15,8 @@ import {
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
-import { describeStorageProblem } from "../../core/status/storage-texts.ts"
+import { describeStorageProblem, STORAGE_EN } from "../../core/status/storage-texts.ts"
+import { storageCheckVariables } from "../../io/machine/storage-check.ts"
 import { isWitnessUrl, WITNESS_URL_RULE } from "../../io/wire/options/witness-url.ts"
 import {
   environmentKeys,
@@ -68,12 +69,14 @@ const CALL_MS = 20_000
  * @param given the URL in the application's options. If null, the profile has one.
  * @param givenKeys the keys in those options. They are saved once they have worked, so that the
  *   profile's other processes can use the bucket too.
+ * @param profile its real path. A running process of 0.11.0 doesn't pass it.
  */
 export function useWitnessStorage<T extends MemberOptions>(
   options: T,
   atRest: AtRestCipher,
   given: string | null,
   givenKeys?: BucketKeys,
+  profile?: string,
 ): T {
   const saved = savedUrl(options, atRest)
   const url = given === null ? saved : completeUrl(given)
@@ -81,13 +84,15 @@ export function useWitnessStorage<T extends MemberOptions>(
   const closing = new AbortController()
   const keys = givenKeys === undefined ? knownKeys(url, options, atRest) : () => [givenKeys]
   let hasNewKeys = isBucket(url) && !areKeysSaved({ url, keys: givenKeys }, options, atRest)
-  const next = objectsAt(url, keys, options, closing.signal)
+  const next = objectsAt(url, keys, options, closing.signal, profile)
   let isChecked = url === saved
   let warning: StorageWarning | undefined
   let previous: SavedStorage | null = null
+  let member: Member | undefined
   if (!isChecked) writeNote(options.storage, { mayAdd: true })
   const check = async (): Promise<void> => {
     throwIfSynced(url)
+    if (member !== undefined) throwIfOwnToken(url, member)
     await next.checkProbe()
   }
   const storage: DeviceStorage = {
@@ -95,6 +100,7 @@ export function useWitnessStorage<T extends MemberOptions>(
       return previous?.isKept === true ? "other_url" : warning
     },
     attach(device) {
+      member = device.member
       if (saved === null || isChecked) return
       const old = objectsAt(
         saved,
@@ -131,6 +137,7 @@ export function useWitnessStorage<T extends MemberOptions>(
  * again.
  *
  * @param given has the keys of the process that has asked for the setup.
+ * @param profile its real path. A running process of 0.11.0 doesn't pass it.
  * @returns false if the member already uses them.
  * @throws QuorateError as the command `witness-storage` describes.
  */
@@ -138,9 +145,12 @@ export async function setUpWitnessStorage(
   member: Member,
   atRest: AtRestCipher,
   given: CommandArgument<"witness-storage">,
+  profile?: string,
 ): Promise<boolean> {
   const request = { url: completeUrl(given.url), keys: given.keys, vote: given.vote }
-  return runLatestSetup(member, request, (replaced) => setUp(member, atRest, request, replaced))
+  return runLatestSetup(member, request, (replaced) =>
+    setUp(member, atRest, request, replaced, profile),
+  )
 }
 
 async function setUp(
@@ -148,6 +158,7 @@ async function setUp(
   atRest: AtRestCipher,
   { keys, url, vote = false }: CommandArgument<"witness-storage">,
   replaced: AbortSignal,
+  profile: string | undefined,
 ): Promise<boolean> {
   const { context } = member
   const device = new WitnessRunnerView(member)
@@ -163,7 +174,7 @@ async function setUp(
   const check = async (candidates: () => readonly BucketKeys[]): Promise<void> => {
     const closing = new AbortController()
     const ended = AbortSignal.any([closing.signal, replaced])
-    const next = objectsAt(url, candidates, context, ended)
+    const next = objectsAt(url, candidates, context, ended, isNewUrl ? profile : undefined)
     const { object, checkProbe } = next
     const isRightStorage = async (): Promise<boolean> => {
       if (saved === null) return !device.hasVotingWitness || (await object.read()) !== null
@@ -172,6 +183,7 @@ async function setUp(
     }
     try {
       if (isNewUrl) throwIfSynced(url)
+      if (isNewUrl) throwIfOwnToken(url, member)
       await checkProbe()
       if (isNewUrl && !(await isRightStorage())) throw elsewhere()
       // Only the leader writes, so a follower would notice only when it is alone.
@@ -215,12 +227,24 @@ function completeUrl(given: string): string {
   throw new QuorateError("INVALID_OPTIONS", "usage", message, { hint, problem: "storage_url" })
 }
 
-/** The names are hashes, so several logins can share a storage, which learns no ID from them. */
+/** For `https://TOKEN@HOST/PATH`. @throws StorageError `depends_on_login`. */
+function throwIfOwnToken(url: string, { login }: Member): void {
+  const user = tryOrNull(() => decodeURIComponent(new URL(url).username))
+  if (user && user === login.loginRunner.token()?.accessToken)
+    throw new StorageError("depends_on_login")
+}
+
+/**
+ * The names are hashes, so several logins can share a storage, which learns no ID from them.
+ *
+ * @param guarded the profile from which git must get no credentials for the probe.
+ */
 function objectsAt(
   url: string,
   keys: () => readonly BucketKeys[],
   { crypto, founders: { clusterId }, log, self }: Device,
   closing: AbortSignal,
+  guarded?: string,
 ): Objects {
   const nameOf = (what: string): string =>
     Buffer.from(crypto.digest(`storage witness ${what}`), "base64url").toString("hex")
@@ -229,18 +253,18 @@ function objectsAt(
     setTimeout(() => call.abort(), CALL_MS).unref()
     return AbortSignal.any([call.signal, closing])
   }
-  const open = (name: string): WitnessStorage =>
+  const open = (name: string, variables?: NodeJS.ProcessEnv): WitnessStorage =>
     withRateLimitRetries(
       withCallLog(
         isBucket(url)
           ? s3Storage(url, name, deadline, keys)
-          : gitStorage(url, name, deadline, { closing }),
+          : gitStorage(url, name, deadline, { closing, variables }),
         log,
       ),
       closing,
     )
   const name = `check-${nameOf(`${clusterId} ${publicKeyFromMemberId(self)}`)}`
-  const probe = open(name)
+  const probe = open(name, guarded === undefined ? undefined : storageCheckVariables(guarded))
   return {
     object: open(nameOf(clusterId)),
     probe,
@@ -309,7 +333,7 @@ function elsewhere(): QuorateError {
 }
 
 function publicError({ detail, problem }: StorageError): QuorateError {
-  const [cause, hint] = describeStorageProblem(problem)
+  const [cause, hint] = describeStorageProblem(problem, STORAGE_EN, detail)
   const words = detail === undefined ? "" : ` (${detail})`
   const text = `the storage can't be a witness: ${cause}${words}`
   return problem === "unreachable" || problem === "unavailable"

@@ -94,11 +94,17 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
   test("a key that is denied is presented once for each call", async () => {
     const { folder, server } = await host()
     appendFileSync(server.config, `ControlMaster auto\nControlPath ${folder}/shared\n`)
+    // OpenSSH 10.1 and newer warn of such a host.
+    const hostConfig = join(folder, "host.config")
+    writeFileSync(
+      hostConfig,
+      `KexAlgorithms curve25519-sha256\n${readFileSync(hostConfig, "utf8")}`,
+    )
     writeFileSync(`${server.key}.pub`, "")
     const { storage } = open(server.url, folder, { GIT_SSH_COMMAND: server.command })
     await expect(storage.read()).rejects.toMatchObject({
       problem: "denied",
-      detail: expect.stringContaining("Permission denied (publickey)"),
+      detail: expect.stringMatching(/^SSH: [^*]+ Permission denied \(publickey\)\.$/),
     })
     expect(server.connections).toBe(1)
   })
@@ -196,6 +202,22 @@ describe.runIf(isPosix)("over HTTPS", () => {
     for (const secret of [TOKEN, btoa(`${TOKEN}:`)]) expect(trace).not.toContain(secret)
   })
 
+  test("a token in the URL reaches a host that wants it as the password", async () => {
+    const { calls, storage } = await host(TOKEN, `oauth2:${TOKEN}`)
+    expect(await storage.read()).toBeNull()
+    expect(readFileSync(calls, "utf8")).not.toContain(btoa(`oauth2:${TOKEN}`))
+
+    writeFileSync(calls, "")
+    expect(await storage.read()).toBeNull()
+    expect(readFileSync(calls, "utf8").match(/built-in: git fetch /g)).toHaveLength(1)
+  })
+
+  test("a token in the URL works where the settings forbid prompts", async () => {
+    const { folder, storage } = await host(TOKEN, `${TOKEN}:`)
+    writeFileSync(join(folder, ".gitconfig"), "[credential]\ninteractive = never\n")
+    expect(await storage.read()).toBeNull()
+  })
+
   test("a user name in the URL gets its password from the credential helper", async () => {
     const { folder, storage } = await host("ada", "ada:password")
     const helper = program(folder, "helper", "grep -q username=ada && echo password=password")
@@ -207,7 +229,7 @@ describe.runIf(isPosix)("over HTTPS", () => {
     const { storage } = await host(TOKEN, `${TOKEN}:`, 403, `${TOKEN} lacks a scope.`)
     await expect(storage.read()).rejects.toMatchObject({
       problem: "denied",
-      detail: expect.stringMatching(/^\*\*\* lacks a scope\. .* 403$/),
+      detail: expect.stringMatching(/^HTTPS: \*\*\* lacks a scope\. .* 403$/),
     })
   })
 

@@ -42,6 +42,17 @@ test.for(["if-match", "if-none-match"])("a bucket that ignores %s is rejected", 
   await expect(verifyCompareAndSwap(open(url))).rejects.toMatchObject({ problem: "no_swap" })
 })
 
+test.for([
+  ["", "only without the quotation marks"],
+  ["'", "rejected a write with the current revision"],
+])("a bucket that wants %j around an ETag is rejected for that reason", async ([quote, words]) => {
+  const { url } = Object.assign(await startBucket(), { quote })
+  await expect(verifyCompareAndSwap(open(url))).rejects.toMatchObject({
+    problem: "no_swap",
+    detail: expect.stringContaining(words ?? ""),
+  })
+})
+
 test("a deleted object isn't created by a write with its old revision", async () => {
   const { url } = Object.assign(await startBucket(), { ignored: ["if-match"] })
   expect(await open(url).swap('"old"', randomBytes(1))).toBeNull()
@@ -174,6 +185,6 @@ test("the debug log has each call with its result and duration, and no key", asy
     "storage read: result=missing",
     "storage write: result=ok",
     "storage write: result=conflict",
-    'storage read: result=denied error="HTTP 403 AccessDenied: ***"',
+    'storage read: result=denied error="S3: HTTP 403 AccessDenied: ***"',
   ])
 })

@@ -23,6 +23,10 @@ import { inScratchRepository } from "../../../src/io/witness-storage/scratch-rep
 import { isPosix } from "../../helpers/portable.ts"
 import { removeFolder } from "../../helpers/folders.ts"
 
+const POST_QUANTUM_WARNING = `** WARNING: connection is not using a post-quantum key exchange algorithm.
+** This session may be vulnerable to 'store now, decrypt later' attacks.
+** The server may need to be upgraded. See https://openssh.com/pq.html`
+
 const never = (): AbortSignal => new AbortController().signal
 
 function directory(): string {
@@ -103,6 +107,8 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     ["ERROR: The project you were looking for could not be found.", "not_found"],
     ["ERROR: This repository is archived.", "refused"],
     ["Gitea: Deploy Key: 1:laptop is not authorized to write to ada/private.", "denied"],
+    ["ERROR: This deploy key does not have write access to this project.", "denied"],
+    ["ERROR: The repository is temporarily read-only. Please try again later.", "unavailable"],
     ["xcrun: error: invalid active developer path (/Library/Developer)", "no_git"],
     ["ssh: error while loading shared libraries: libcrypto.so.3", "git_failed"],
     ["Bad owner or permissions on .ssh/config", "git_failed"],
@@ -110,7 +116,22 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
   ])("%s is %s, and never a missing object", async ([message, problem]) => {
     stubSsh(`echo '${message}' >&2; exit 255`)
     const read = gitStorage("git@localhost:private.git", "object", never).read()
-    await expect(read).rejects.toMatchObject({ message, problem })
+    const protocol = problem === "denied" || problem === "not_found" ? "SSH: " : ""
+    await expect(read).rejects.toMatchObject({ message: `${protocol}${message}`, problem })
+  })
+
+  test.runIf(isPosix)("a URL that git rewrites counts with the protocol that is used", async () => {
+    stubSsh("echo 'Permission denied (publickey).' >&2; exit 255")
+    vi.stubEnv("GIT_CONFIG_PARAMETERS", "'url.git@localhost:.insteadOf=https://localhost/'")
+    const read = gitStorage("https://localhost/private.git", "object", never).read()
+    await expect(read).rejects.toThrow(/^SSH: /)
+  })
+
+  test("the user's push options aren't sent", async () => {
+    vi.stubEnv("GIT_CONFIG_PARAMETERS", "'push.pushOption=ci.skip'")
+    expect(
+      await gitStorage(repository(), "object", never).swap(null, randomBytes(1)),
+    ).not.toBeNull()
   })
 
   test.runIf(isPosix)("a call that hangs ends at its deadline", async () => {
@@ -118,12 +139,17 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     const storage = gitStorage("git@localhost:private.git", "object", () =>
       AbortSignal.timeout(200),
     )
-    await expect(storage.read()).rejects.toMatchObject({ problem: "unreachable" })
+    await expect(storage.read()).rejects.toMatchObject({
+      problem: "unreachable",
+      detail: expect.stringMatching(/SSH agent .* approval.* blocks SSH/),
+    })
   })
 
   test.runIf(isPosix)("a call that hangs quotes what ssh was waiting for", async () => {
     const [ended, mark] = [new AbortController(), join(directory(), "printed")]
-    stubSsh(`echo "Confirm user presence" >&2; : > ${mark}; exec sleep 60`)
+    stubSsh(
+      `printf '%s\\n' "Confirm user presence" "${POST_QUANTUM_WARNING}" >&2; : > ${mark}; exec sleep 60`,
+    )
     const read = gitStorage("git@localhost:private.git", "object", () => ended.signal).read()
     await expect.poll(() => existsSync(mark)).toBe(true)
     // The pipe is read between these two turns of the event loop at the latest.
@@ -135,10 +161,10 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
   })
 
   test.runIf(isPosix)(
-    "ssh gets a timeout of its own, so that it names a blocked port",
+    "ssh keeps its own timeout, and a port that it gives up on may be blocked",
     async () => {
       stubSsh(
-        `case "$*" in *ConnectTimeout=*) echo "ssh: connect to host localhost port 22: Connection timed out" >&2;; esac; exit 255`,
+        `case "$*" in *ConnectTimeout=*) ;; *) echo "ssh: connect to host localhost port 22: Connection timed out" >&2;; esac; exit 255`,
       )
       const read = gitStorage("git@localhost:private.git", "object", never).read()
       await expect(read).rejects.toThrow(/port 22: .* blocks SSH/)
@@ -171,20 +197,25 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
   })
 
   // A signal can reach git after it has created the ref's lock, and before it knows of that file.
-  test.runIf(isPosix)("a call that is ended doesn't interrupt the update of a ref", async () => {
-    const [path, ended] = [repository(), new AbortController()]
-    const held = join(path, "held")
-    const hook = `#!/bin/sh\n[ "$1" = prepared ] && : > held\nwhile [ -e held ]; do sleep 0.05; done\n`
-    writeFileSync(join(path, "hooks/reference-transaction"), hook, { mode: 0o700 })
-    const swap = gitStorage(path, "object", () => ended.signal).swap(null, Buffer.from("one"))
-    await expect.poll(() => existsSync(held)).toBe(true)
+  test.runIf(isPosix)(
+    "a call that is ended doesn't interrupt the update of a ref",
+    async ({ skip }) => {
+      const [path, ended] = [repository(), new AbortController()]
+      const held = join(path, "held")
+      const hook = `#!/bin/sh\n[ "$1" = prepared ] && : > held\nwhile [ -e held ]; do sleep 0.05; done\n`
+      writeFileSync(join(path, "hooks/reference-transaction"), hook, { mode: 0o700 })
+      const version = String(execFileSync("git", ["version"]))
+      skip(/ 2\.2[0-7]\./.test(version), "needs the hook reference-transaction of git 2.28")
+      const swap = gitStorage(path, "object", () => ended.signal).swap(null, Buffer.from("one"))
+      await expect.poll(() => existsSync(held)).toBe(true)
 
-    ended.abort()
-    await expect(swap).rejects.toMatchObject({ problem: "unreachable" })
-    rmSync(held)
+      ended.abort()
+      await expect(swap).rejects.toMatchObject({ problem: "unreachable" })
+      rmSync(held)
 
-    await expect.poll(() => readdirSync(join(path, "refs/quorate"))).toEqual(["object"])
-  })
+      await expect.poll(() => readdirSync(join(path, "refs/quorate"))).toEqual(["object"])
+    },
+  )
 
   test("a lock file that a crash has left in the repository is named", async () => {
     const path = repository()
@@ -219,10 +250,11 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
   })
 
   test("a failure of this machine isn't blamed on the storage", async () => {
-    const [path, settings] = [repository(), join(directory(), "settings")]
+    const [path, home] = [repository(), directory()]
+    const settings = join(home, ".gitconfig")
     const read = () => gitStorage(path, "object", never).read()
     writeFileSync(settings, "[broken")
-    vi.stubEnv("GIT_CONFIG_GLOBAL", settings)
+    vi.stubEnv("HOME", home)
     await expect(read()).rejects.toMatchObject({
       problem: "git_failed",
       detail: expect.stringContaining("bad config"),

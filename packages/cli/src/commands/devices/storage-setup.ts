@@ -15,7 +15,7 @@ const FIXES: readonly (readonly [variable: string, fix: string])[] = [
   ["GIT_SSH", "Save that command with `git config --global core.sshCommand COMMAND`."],
   [
     "SSH_AUTH_SOCK",
-    "Give the repository a key without a passphrase (a deploy key), and name it with IdentityFile in ~/.ssh/config. If your agent's socket has a fixed path, name that with IdentityAgent instead.",
+    "Give the repository a key without a passphrase (a deploy key), and name it with IdentityFile in ~/.ssh/config. If your agent's socket has a fixed path and it never asks for approval, name that with IdentityAgent instead.",
   ],
 ]
 const OTHER_FIX =
@@ -40,9 +40,10 @@ export async function setUpStorage<T>(
     return result
   } catch (error) {
     if (!isQuorateError(error)) throw error
-    const { code, kind, message } = error
-    if (advice !== null && (code === "INVALID_OPTIONS" || code === "STORE_UNREACHABLE"))
-      throw new QuorateError(code, kind, message, { hint: advice })
+    const { code, kind, message, problem } = error
+    const isOfStorage = code === "INVALID_OPTIONS" || code === "STORE_UNREACHABLE"
+    if (advice !== null && isOfStorage && problem !== "depends_on_login")
+      throw new QuorateError(code, kind, message, { hint: advice, problem })
     // The URL may be saved although the setup isn't finished.
     if (kind !== "usage") warn()
     throw error
