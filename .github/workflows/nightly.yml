@@ -15,6 +15,8 @@ jobs:
         with: { fetch-depth: 0 }
       # The checkout belongs to another user than the container's. The tests have their own home, so the setting is system-wide.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
       - run: .ci/install-programs
       # A missing program fails the run, instead of skipping its tests.
       - run: npm run test:full
