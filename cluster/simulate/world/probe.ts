@@ -1,7 +1,7 @@
 /** A simulated probe: the `HEAD` request that the application sends before a resend. */
 
+import type { ProbeResponse } from "../../../src/core/oauth/types.ts"
 import type { Clock } from "../../../src/core/ports/clock.ts"
-import type { ProbeResponse } from "../../../src/core/ports/token-endpoint.ts"
 import type { RequestWorld } from "./request.ts"
 
 const ROUND_TRIP_MS = 60

@@ -264,3 +264,9 @@ export type Outcome =
    * until somebody changes the settings.
    */
   | { readonly type: "misconfigured"; readonly cause: CauseCode }
+
+/** The response to a `HEAD` request at the token endpoint. */
+export interface ProbeResponse {
+  readonly status: number
+  readonly headers: Pairs
+}

@@ -8,8 +8,8 @@ import type {
   Exchange,
   RefreshParameters,
   Outcome,
-  Pairs,
   PreparedRequest,
+  ProbeResponse,
   RequestFormat,
   RevocationRequest,
 } from "../oauth/types.ts"
@@ -60,11 +60,6 @@ export type PreopenConnection = (url: string, proxy?: string | null) => Preopene
  * Always resolves.
  */
 export type SendExchange = (request: PreparedRequest, options: ExchangeOptions) => Promise<Exchange>
-
-export interface ProbeResponse {
-  readonly status: number
-  readonly headers: Pairs
-}
 
 export interface TokenEndpoint {
   /**

@@ -1,7 +1,6 @@
 /** Finds out whether a refresh request could reach its endpoint, and sends no secret to it. */
 
-import type { CauseCode, RequestFormat } from "../../core/oauth/types.ts"
-import type { ProbeResponse } from "../../core/ports/token-endpoint.ts"
+import type { CauseCode, ProbeResponse, RequestFormat } from "../../core/oauth/types.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
 import { sendExchange } from "./exchange.ts"
 

@@ -40,7 +40,7 @@ import { trimTokensToFit, unexpiredPreviousIdToken, nextFacts } from "../state/a
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
 import { type RefreshSecret, serializeRefreshSecret } from "../state/refresh-secret.ts"
 import { signResult } from "../state/signed-entries.ts"
-import type { Postponement } from "../../core/refresh/planner/resend-probe.ts"
+import type { Postponement } from "../../core/refresh/planner/types.ts"
 import { mergeRefreshedTokens } from "./next-tokens.ts"
 import type { Targets } from "./targets.ts"
 import type { Reading, ServerClock } from "../time/server-clock.ts"

@@ -13,12 +13,9 @@ import type {
   PlannerEffect,
   PlannerInput,
   LocalFallbackOutcome,
+  Postponement,
 } from "../../core/refresh/planner/types.ts"
-import {
-  type Postponement,
-  postponementOf,
-  PROBE_TIMEOUT_MS,
-} from "../../core/refresh/planner/resend-probe.ts"
+import { postponementOf, PROBE_TIMEOUT_MS } from "../../core/refresh/planner/resend-probe.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
 import { causeForDisplay } from "../../core/refresh/failure.ts"
 import {

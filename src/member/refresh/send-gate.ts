@@ -24,7 +24,7 @@ import {
   type SendVerdict,
   type Fallback,
 } from "../../core/refresh/planner/may-send.ts"
-import type { Postponement } from "../../core/refresh/planner/resend-probe.ts"
+import type { Postponement } from "../../core/refresh/planner/types.ts"
 import { allowedResendDelayMs } from "../../core/refresh/planner/resend-rules.ts"
 import {
   CONFIRM_OPTIONAL_MS,

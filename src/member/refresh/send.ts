@@ -9,7 +9,7 @@ import {
   refreshParametersForTarget,
   type TokenTarget,
 } from "../../core/oauth/targets.ts"
-import type { CauseCode, Exchange, PreparedRequest } from "../../core/oauth/types.ts"
+import type { CauseCode, Exchange, PreparedRequest, ProbeResponse } from "../../core/oauth/types.ts"
 import { allowsEarlyResend, withoutEarlyResend } from "../../core/refresh/planner/early-resend.ts"
 import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
@@ -24,7 +24,7 @@ import type {
 } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports/refresh-worker.ts"
-import type { ProbeResponse, TokenEndpoint } from "../../core/ports/token-endpoint.ts"
+import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
 import { type CommitConfirmation, Confirmation } from "../raft/confirmation.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { CurrentEndpoint } from "../types.ts"

@@ -17,12 +17,12 @@ import type {
 } from "../types.ts"
 import { reconnectFromMs, RESEND_RETRY_MS } from "./connection-retry.ts"
 import { type EarlyResend, earlyResendFromMs, ownResendFromMs } from "./early-resend.ts"
-import { type Postponement, ProbePauses } from "./resend-probe.ts"
+import { ProbePauses } from "./resend-probe.ts"
 import type { LockWithGiveUpTime, LastResort } from "./resend-rules.ts"
 import { rankOfSends } from "../send-count.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
 import { backoffMs } from "./retry-times.ts"
-import type { PlannerEffect } from "./types.ts"
+import type { PlannerEffect, Postponement } from "./types.ts"
 import { isInLog } from "./uncommitted-doubt.ts"
 
 export type OwnStep =

@@ -10,11 +10,11 @@
 import { type Random, randomBetween } from "../../base/random.ts"
 import { retryAfterMs } from "../../oauth/answers/headers.ts"
 import { causeOfStatus, isGatewayError } from "../../oauth/answers/http-status.ts"
-import type { CauseCode } from "../../oauth/types.ts"
-import type { ProbeResponse } from "../../ports/token-endpoint.ts"
+import type { ProbeResponse } from "../../oauth/types.ts"
 import type { ClockReadings, RefreshLock } from "../types.ts"
 import { AWAITED_PAUSE_MS, RESEND_RETRY_MS } from "./connection-retry.ts"
 import { backoffMs } from "./retry-times.ts"
+import type { Postponement } from "./types.ts"
 
 /**
  * No probe postpones a resend beyond this time after the first failure, in ms. That leaves the
@@ -25,14 +25,6 @@ export const PROBING_MS = 130_000
 const URGENT_MS = 30_000
 /** A probe without a response by then lets the resend go, in ms. */
 export const PROBE_TIMEOUT_MS = 3_000
-
-/** The result of a probe that has met a gateway error. */
-export interface Postponement {
-  readonly type: "postponed"
-  readonly cause: CauseCode
-  /** The probe's own `Retry-After`. 0 without one. */
-  readonly askedMs: number
-}
 
 /** Returns null if the resend goes ahead. */
 export function postponementOf(

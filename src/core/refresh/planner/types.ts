@@ -21,7 +21,6 @@ import type {
 } from "../types.ts"
 import type { EarlyResend } from "./early-resend.ts"
 import type { RefreshPolicy } from "./refresh-policy.ts"
-import type { Postponement } from "./resend-probe.ts"
 
 export type PlannerInput =
   /** An entry was applied. `ours` is true if this run has proposed it. */
@@ -116,6 +115,14 @@ export type PlannerInput =
   | { readonly type: "caught-up" }
   | { readonly type: "proposal-ended"; readonly key: string; readonly result: ProposalEnd }
   | { readonly type: "wake" }
+
+/** The result of a probe that has met a gateway error. */
+export interface Postponement {
+  readonly type: "postponed"
+  readonly cause: CauseCode
+  /** The probe's own `Retry-After`. 0 without one. */
+  readonly askedMs: number
+}
 
 export type PlannerEffect =
   /** Propose an entry. When that has finished, the input `proposal-ended` has the same `key`. */
