@@ -13,7 +13,8 @@ import { headOf, type Member, membersOf, withTypesSpelledOut } from "./members.t
 const INDEX = "src/index.ts"
 /**
  * The exports and the session's methods, by task. What most applications need comes first. The
- * calls of the first task have a section each, and the other methods share one table per task.
+ * calls of the first task have a section each, and the other methods share one table per task,
+ * unless they are too long for a row.
  */
 const TASKS: Readonly<Record<string, string>> = {
   "Main calls": `openSession session.ensureLogin session.fetch session.getToken session.status
@@ -60,6 +61,8 @@ const SUMMARIES: Readonly<Record<string, string>> = {
  * Its exports are only named, because no option of the library accepts the ports that they test.
  */
 const SIMULATOR = "quorate/testing"
+/** A member whose signature and description have more characters gets a section instead of a row. */
+const ROW_LENGTH_MAX = 390
 
 /** The exports of `quorate`. @throws Error if an export or method belongs to no task. */
 export function apiReference(): string {
@@ -96,18 +99,23 @@ const overloadsOf = (method: string): readonly Member[] =>
   sessionMethods().filter(({ name }) => name === method)
 
 function methodSection(name: string): readonly string[] {
-  const overloads = overloadsOf(name).flatMap(({ comment, signature }) => [
-    codeBlock(signature),
+  return memberSection(`### \`${name}\``, overloadsOf(name))
+}
+
+function memberSection(heading: string, overloads: readonly Member[]): readonly string[] {
+  const parts = overloads.flatMap(({ comment, file, signature }) => [
+    // Each alternative that has a comment gets its own line.
+    codeBlock(withTypesSpelledOut(file, signature).replaceAll("*/ | ", "*/\n  | ")),
     ...commentAsParagraphs(comment),
   ])
-  return [`### \`${name}\``, ...overloads]
+  return [heading, ...parts]
 }
 
 function taskSection(task: string, names: readonly string[]): readonly string[] {
   return [
     `## ${task}`,
     INTRODUCTIONS[task] ?? [],
-    tableOf(names.filter(isMethod).flatMap(overloadsOf)),
+    listOf(names.filter(isMethod).flatMap(overloadsOf), (method) => `### \`${method}\``),
     names.filter((name) => !isMethod(name)).flatMap((name) => section(name, INDEX)),
   ].flat()
 }
@@ -153,31 +161,43 @@ function otherEntries(): readonly (readonly [entry: string, file: string])[] {
 
 function section(name: string, file: string): readonly string[] {
   const summary = file === INDEX ? SUMMARIES[name] : undefined
-  return [`### \`${name}\``, summary ?? declarationsOf(name, file).flatMap(describe)].flat()
+  return [
+    `### \`${name}\``,
+    summary ?? declarationsOf(name, file).flatMap((one) => describe(name, one)),
+  ].flat()
 }
 
-function describe(declaration: Declaration): readonly string[] {
+function describe(name: string, declaration: Declaration): readonly string[] {
   const { comment, file, node } = declaration
   const about = commentAsParagraphs(comment)
   return node.type === "TSInterfaceDeclaration" || node.type === "ClassDeclaration"
-    ? [...about, ...tableOf(membersOf(declaration))]
+    ? [...about, ...listOf(membersOf(declaration), (member) => `#### \`${name}.${member}\``)]
     : [codeBlock(headOf(file, node)), ...about]
 }
 
 const codeBlock = (code: string): string => `\`\`\`typescript\n${code}\n\`\`\``
 
-function tableOf(members: readonly Member[]): readonly string[] {
-  const rows = members
-    .filter((member) => !member.comment.includes("@internal"))
-    .map((member) => {
-      const signature = withTypesSpelledOut(member.file, member.signature).replaceAll(
-        "|",
-        String.raw`\|`,
-      )
-      return [
-        signature.includes("`") ? `\`\` ${signature} \`\`` : `\`${signature}\``,
-        commentAsLine(member.comment),
-      ]
-    })
-  return rows.length === 0 ? [] : [table(["Member", "Description"], rows)]
+/** Returns a table of the short members, and then a section for each long one with its overloads. */
+function listOf(all: readonly Member[], headingOf: (path: string) => string): readonly string[] {
+  const members = all.filter(({ comment }) => !comment.includes("@internal"))
+  const long = new Set(
+    members.filter((one) => rowOf(one).join("").length > ROW_LENGTH_MAX).map(pathOf),
+  )
+  const rows = members.filter((one) => !long.has(pathOf(one))).map(rowOf)
+  const sections = [...long].flatMap((path) =>
+    memberSection(
+      headingOf(path),
+      members.filter((one) => pathOf(one) === path),
+    ),
+  )
+  return rows.length === 0 ? sections : [table(["Member", "Description"], rows), ...sections]
+}
+
+/** Returns a name such as `cluster.gateway`. */
+const pathOf = ({ signature }: Member): string =>
+  signature.replace(/[:(<].*/, "").replaceAll("?", "")
+
+function rowOf({ comment, file, signature }: Member): readonly string[] {
+  const code = withTypesSpelledOut(file, signature).replaceAll("|", String.raw`\|`)
+  return [code.includes("`") ? `\`\` ${code} \`\`` : `\`${code}\``, commentAsLine(comment)]
 }

@@ -6,14 +6,14 @@ const EXAMPLE = /(?:@example\s*)?```\w*\n([^]*?)```/g
 
 const withoutStars = (comment: string): string => comment.replaceAll(/^[ \t]*\* ?/gm, "")
 
-/** Returns the paragraphs, lists and code blocks of a comment. */
+/** Returns the paragraphs, lists and code blocks of a comment. Each tag is a paragraph. */
 export function commentAsParagraphs(comment: string): readonly string[] {
   return withoutStars(comment)
     .split(EXAMPLE)
     .flatMap((part, at) =>
       at % 2 === 1
         ? [`\`\`\`typescript\n${part}\`\`\``]
-        : part.split(/\n\n/).map((text) =>
+        : part.split(/\n\n|\n(?=@)/).map((text) =>
             text
               .split(/\n(?=- )/)
               .map(proseOf)

@@ -1,6 +1,6 @@
 /** Lists the members of interfaces, classes and unions, as the reference shows them. */
 
-import type { Node } from "@babel/types"
+import { type Node, traverseFast } from "@babel/types"
 
 import { type Declaration, findDeclarations } from "./declarations.ts"
 import { docCommentOf, nameOf, sourceFile, textOf } from "./source-file.ts"
@@ -65,18 +65,35 @@ function nestedNodes(node: Node): readonly Node[] {
   return last?.type === "TSTypeLiteral" ? last.members : []
 }
 
-/** A `| undefined` only repeats a question mark, except in a return type. */
-const OPTIONAL = /(?<!\): [^:()]*) \| undefined\b/g
-
 /** Returns a declaration without its modifiers, and a function also without its body. */
 export function headOf(file: string, node: Node): string {
   const hasBody = node.type === "ClassMethod" || node.type === "FunctionDeclaration"
-  return textOf(file, node)
-    .slice(0, hasBody ? -textOf(file, node.body).length : undefined)
+  const { text } = sourceFile(file)
+  const end = (hasBody ? node.body.start : node.end) ?? 0
+  let head = ""
+  let from = node.start ?? 0
+  for (const redundant of redundantUndefineds(node).filter(({ start }) => (start ?? 0) < end)) {
+    head += text.slice(from, redundant.start ?? 0).replace(/\s*\|\s*$/, "")
+    from = redundant.end ?? 0
+  }
+  return (head + text.slice(from, end))
     .replace(/^(?:(?:async|declare|function|override) )+/, "")
     .replaceAll(/\breadonly (?=\w+\??:)/g, "")
-    .replaceAll(OPTIONAL, "")
     .replace(/[;\s]+$/, "")
+}
+
+/** Finds each `| undefined` that only repeats a question mark, in the order of the source. */
+function redundantUndefineds(declaration: Node): readonly Node[] {
+  const found: Node[] = []
+  traverseFast(declaration, (node) => {
+    // The annotation of an optional method is its return type.
+    const isOptional = "optional" in node && node.optional && node.type !== "TSMethodSignature"
+    const annotation = isOptional && "typeAnnotation" in node ? node.typeAnnotation : null
+    if (annotation?.type !== "TSTypeAnnotation") return
+    const [, ...others] = alternativesOf(annotation.typeAnnotation)
+    found.push(...others.filter(({ type }) => type === "TSUndefinedKeyword"))
+  })
+  return found.toSorted((one, other) => (one.start ?? 0) - (other.start ?? 0))
 }
 
 function oneLine(text: string): string {
@@ -85,7 +102,6 @@ function oneLine(text: string): string {
     .replaceAll(/ \/\/ (.*)/g, " /* $1 */")
     .replaceAll(/(?<=[^{(,|\s])\s*\n\s*(?=\w+\??:)/g, "; ")
     .replaceAll(/\s+/g, " ")
-    .replaceAll(OPTIONAL, "")
     .replaceAll(/([(<]) | (?=[)>])|(?<=:) \|/g, "$1")
     .replaceAll(/,(?=\))/g, "")
 }

@@ -3,6 +3,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
+import { apiReference, entryReference } from "../../scripts/reference/api.ts"
 import { deadReferences } from "../../scripts/reference/dead-references.ts"
 import { declarationsOf } from "../../scripts/reference/declarations.ts"
 import { membersOf } from "../../scripts/reference/members.ts"
@@ -47,6 +48,39 @@ test.each(["  ", "", "\t", "    "])("members are found with the indentation %j",
     ["kept?: number", ""],
     ["read(): Promise<number>", ""],
   ])
+})
+
+test("a signature keeps `| undefined` unless a question mark says the same", () => {
+  const signatures = [
+    "hint: string | undefined",
+    "find(key: string | undefined, options?: { ms?: number }): Token | undefined",
+    "read?(): string | undefined",
+    "load?: () => string | undefined",
+    "list?: readonly (string | undefined)[]",
+    "nested?: { id: string | undefined; name?: string }",
+  ]
+  const file = fileWith(`export interface Options {
+    readonly hint: string | undefined
+    find(key: string | undefined, options?: { ms?: number | undefined } | undefined): Token | undefined
+    read?(): string | undefined
+    load?: () => string | undefined
+    list?: readonly (string | undefined)[] | undefined
+    nested?:
+      | { id: string | undefined; name?: string | undefined }
+      | undefined
+  }`)
+
+  const members = membersOf(declarationsOf("Options", file)[0])
+
+  expect(members.map(({ signature }) => signature)).toEqual(signatures)
+})
+
+test("the API reference has sections for entries that are too long for a row", () => {
+  const lines = `${apiReference()}\n${entryReference()}`.split("\n")
+
+  expect(lines.filter((line) => line.startsWith("|") && line.length > 400)).toEqual([])
+  expect(lines).toContain("### `session.setWitnessStorage`")
+  expect(lines).toContain("#### `SessionOptions.key`")
 })
 
 const FILES = ["src/a/program.ts", "src/b/program.ts", "src/a/only.ts", "docs/faq.md"]

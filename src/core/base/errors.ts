@@ -78,7 +78,7 @@ const FACTS_PREFIX = "\n    quorate: "
 type FetchResponse = typeof globalThis extends { Response: { prototype: infer R } } ? R : unknown
 
 export interface QuorateErrorOptions extends ErrorOptions {
-  /** One sentence that tells the user what to do next. */
+  /** One sentence that tells the developer what to do next. */
   readonly hint?: string | undefined
   /** The `cause` of the status that led to this error. */
   readonly statusCause?: string | undefined
@@ -97,7 +97,10 @@ export class QuorateError extends Error {
   readonly code: ErrorCode
   /** What the caller should do, such as retry or log in. */
   readonly kind: ErrorKind
-  /** How to fix the problem, as a sentence for users. */
+  /**
+   * How to fix the problem, for developers: it may name a method or an option. Not every error has
+   * one. Use `describeError` to get text for users.
+   */
   readonly hint: string | undefined
   /** Why no token was available, as in `status().cause`: for example, `no_quorum`. */
   declare readonly statusCause?: string

@@ -152,7 +152,7 @@ export interface RefreshFileError extends Error {
     | "INTERNAL" // a bug
   /** What the caller can do about it. */
   readonly kind: "usage" | "login" | "retryable" | "store" | "refused" | "internal"
-  /** One sentence for the user that says what to do. */
+  /** What to do, for developers: it may name an option. Not every error has one. */
   readonly hint: string | undefined
   /** A short identifier of the cause, such as `ECONNREFUSED` or `invalid_grant`. */
   readonly statusCause?: string
