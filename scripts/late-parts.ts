@@ -4,7 +4,8 @@
  * A program that was started before an update asks the new package for these files. So a released
  * name stays, and if a module moves, only its path changes. If that program couldn't use today's
  * module, the module gets a new name. The old name then belongs to a module in a `compat` folder,
- * which adapts today's module or asks for a restart.
+ * which adapts today's module or asks for a restart. `test/process/late-parts.test.ts` loads
+ * today's modules into the latest release.
  */
 export const LATE_PARTS: Readonly<Record<string, string>> = {
   "cli-commands-adopt": "packages/cli/src/commands/gateway/adopt.ts",
@@ -79,7 +80,8 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "session-process-witness-storage": "src/session/process/compat/released-witness-storage.ts",
   "session-process-witness-storage-2": "src/session/process/compat/released-witness-storage.ts",
   "session-process-witness-storage-3": "src/session/process/compat/released-witness-storage.ts",
-  "session-process-witness-storage-4": "src/session/process/witness-storage.ts",
+  "session-process-witness-storage-4": "src/session/process/compat/released-witness-setup.ts",
+  "session-process-witness-storage-5": "src/session/process/witness-storage.ts",
   "session-profile-inspect": "src/session/profile/inspect.ts",
   "session-standby-standby-profiles": "src/session/standby/standby-profiles.ts",
   "wire-options": "src/io/wire/options/session.ts",
