@@ -2,14 +2,15 @@
  * The HTTP client of `refreshFile`. Unlike `fetch`, it takes a proxy on Node 18, also trusts the
  * system's certificate authorities, and checks the certificate whatever the environment says.
  *
- * It avoids `http.request`, because VS Code replaces that with a function that adds its own agent.
- * The token would then go over a new connection without TLS.
+ * Mocks and editors replace `http.request` and even `http.ClientRequest`, and may then connect
+ * without TLS. So a request gets no header or body until it is seen on this module's own socket.
  */
 
 import { once } from "node:events"
-import type { IncomingMessage } from "node:http"
+import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http"
 import net from "node:net"
-import { pipeline, type Readable } from "node:stream"
+import { Duplex, pipeline, type Readable } from "node:stream"
+import type { TLSSocket } from "node:tls"
 
 import type { Fetch } from "../shared/types.ts"
 
@@ -38,33 +39,56 @@ export function directFetch(proxy: string | null): Fetch {
   return async (address, { body, headers, method, signal }) => {
     const url = new URL(address)
     const limit = AbortSignal.timeout(CONNECT_MS)
-    const socket = await connect(url, proxy, limit).catch((error: NodeJS.ErrnoException) => {
-      const code = limit.aborted ? "TIMEOUT" : error.code
-      throw Object.assign(new Error(error.message), { code, isUnsent: true })
-    })
-    try {
-      const { ClientRequest } = await import("node:http")
-      const outgoing = new ClientRequest({
-        createConnection: () => socket,
-        method,
-        path: `${url.pathname}${url.search}`,
-        headers: {
-          host: url.host,
-          accept: "*/*",
-          "user-agent": "node",
-          ...(headers as Record<string, string>),
-          "accept-encoding": "identity",
-          connection: "close",
-        },
-        signal: signal ?? undefined,
+    const options = { method, path: `${url.pathname}${url.search}`, signal: signal ?? undefined }
+    const outgoing = await connect(url, proxy, limit)
+      .then((socket) => requestOn(socket, options))
+      .catch((error: NodeJS.ErrnoException) => {
+        const code = limit.aborted ? "TIMEOUT" : error.code
+        throw Object.assign(new Error(error.message), { code, isUnsent: true })
       })
-      outgoing.on("error", () => {}).end(body ?? undefined)
+    try {
+      const all = {
+        host: url.host,
+        accept: "*/*",
+        "user-agent": "node",
+        ...(headers as Record<string, string>),
+        "accept-encoding": "identity",
+        connection: "close",
+      }
+      for (const [name, value] of Object.entries(all)) outgoing.setHeader(name, value)
+      outgoing.end(body ?? undefined)
       const [incoming] = (await once(outgoing, "response")) as [IncomingMessage]
       return await responseOf(incoming)
     } catch (error) {
-      socket.destroy()
+      outgoing.destroy()
       throw error
     }
+  }
+}
+
+/** Returns a request on `socket` of which no byte has been sent. */
+async function requestOn(socket: net.Socket, options: RequestOptions): Promise<ClientRequest> {
+  try {
+    const http = await import("node:http")
+    // Node's own class is behind the subclasses and proxies that mocks put in its place.
+    let prototype: object = http.ClientRequest.prototype
+    while (Object.getPrototypeOf(prototype) instanceof http.OutgoingMessage)
+      prototype = Object.getPrototypeOf(prototype) as object
+    let isTaken = false
+    const outgoing = new (prototype.constructor as typeof ClientRequest)({
+      ...options,
+      setHost: false,
+      createConnection: () => ((isTaken = true), socket),
+    }).on("error", () => {})
+    const isOwn = isTaken && (await once(outgoing, "socket"))[0] === socket
+    if (isOwn && (socket as Partial<TLSSocket>).authorized !== false) return outgoing
+    outgoing.destroy()
+    throw Object.assign(new Error("a library intercepts Node's connections"), {
+      code: "FOREIGN_SOCKET",
+    })
+  } catch (error) {
+    socket.destroy()
+    throw error
   }
 }
 
@@ -117,11 +141,19 @@ async function connect(url: URL, proxy: string | null, signal: AbortSignal): Pro
   }
   if (!isSecure) return ready(net.connect(to), "connect")
   const tls = await import("node:tls")
-  const secured = async (ca?: string[]): Promise<net.Socket> => {
-    const through = proxy === null ? to : { host, socket: await tunnel(to, proxy, signal) }
+  const secured = async (ca?: string[], hidesTls = false): Promise<net.Socket> => {
+    const tunnelled = proxy === null ? null : await tunnel(to, proxy, signal)
+    const way = hidesTls ? streamOver(tunnelled ?? net.connect(to)) : tunnelled
+    const through = way === null ? to : { host, socket: way }
     const servername = net.isIP(host) === 0 ? { servername: host } : {}
     const checked = { ...through, ...servername, ...(ca && { ca }), rejectUnauthorized: true }
-    return ready(tls.connect(checked), "secureConnect")
+    const socket = tls.connect(checked)
+    await ready(socket, "secureConnect")
+    if (socket.authorized || hidesTls) return socket
+    // Some mocks replace `connect` of every socket, and only pretend a handshake. If TLS runs over a
+    // stream, they get encrypted bytes, and pass them on.
+    socket.destroy()
+    return secured(ca, true)
   }
   return secured().catch((error: NodeJS.ErrnoException) => {
     // A company's own authority is often only in the system's store, which Node doesn't read by
@@ -133,43 +165,41 @@ async function connect(url: URL, proxy: string | null, signal: AbortSignal): Pro
   })
 }
 
+function streamOver(socket: net.Socket): Duplex {
+  const stream = new Duplex({
+    read: () => void socket.resume(),
+    write: (chunk: Buffer, _, done) => void socket.write(chunk, done),
+    destroy: (error, done) => (socket.destroy(), done(error)),
+  })
+  socket.on("data", (chunk) => stream.push(chunk) || socket.pause())
+  socket.on("end", () => stream.push(null)).on("error", (error) => stream.destroy(error))
+  return stream
+}
+
 /** Opens a connection through a proxy (RFC 9110 §9.3.6). */
 async function tunnel(
   { host, port }: { readonly host: string; readonly port: number },
   proxy: string,
   signal: AbortSignal,
 ): Promise<net.Socket> {
-  const { hostname, password, port: own, protocol, username } = new URL(proxy)
-  const proxyHost = hostname.replace(/^\[(.*)\]$/, "$1")
-  const http = await import("node:http")
-  const isSecure = protocol === "https:"
-  const { Agent } = isSecure ? await import("node:https") : http
-  const login = loginOf(username, password)
+  const url = new URL(proxy)
+  const login = loginOf(url.username, url.password)
   const target = `${host.includes(":") ? `[${host}]` : host}:${port}`
-  const options = {
-    agent: new Agent(),
-    protocol: isSecure ? "https:" : "http:",
-    host: proxyHost,
-    port: own,
-    // Without this, Node would expect the destination's certificate from the proxy.
-    servername: net.isIP(proxyHost) === 0 ? proxyHost : "",
-    rejectUnauthorized: true,
-    method: "CONNECT",
-    path: target,
-    headers: {
-      host: target,
-      ...(login !== ":" && {
-        "proxy-authorization": `Basic ${Buffer.from(login).toString("base64")}`,
-      }),
-    },
-    signal,
+  const ask = async (socket: net.Socket): Promise<unknown[]> => {
+    const asked = await requestOn(socket, { method: "CONNECT", path: target, signal })
+    asked.setHeader("host", target)
+    if (login !== ":")
+      asked.setHeader("proxy-authorization", `Basic ${Buffer.from(login).toString("base64")}`)
+    return once(asked.end(), "connect")
   }
-  const asked = new http.ClientRequest(options).end()
-  const [{ statusCode }, socket] = (await once(asked, "connect").catch((error: unknown) => {
-    throw Object.assign(new Error("the proxy can't be reached", { cause: error }), {
-      code: "PROXY_UNREACHABLE",
-    })
-  })) as [IncomingMessage, net.Socket]
+  const [{ statusCode }, socket] = (await connect(url, null, signal)
+    .then(ask)
+    .catch((error: NodeJS.ErrnoException) => {
+      if (error.code === "FOREIGN_SOCKET") throw error
+      throw Object.assign(new Error("the proxy can't be reached", { cause: error }), {
+        code: "PROXY_UNREACHABLE",
+      })
+    })) as [IncomingMessage, net.Socket]
   if (statusCode === 200) return socket
   socket.destroy()
   throw Object.assign(new Error(`the proxy rejected the request (${statusCode})`), {
