@@ -2,8 +2,10 @@
 
 import { execFile } from "node:child_process"
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs"
+import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
 import { promisify } from "node:util"
+import { compileFunction } from "node:vm"
 
 import { expect, test } from "vitest"
 
@@ -31,5 +33,17 @@ test("the built package loads with import and with require, and both share one r
 
   const saved = tokens()["access_token"]
   expect(stdout.split(" ")).toEqual([saved, saved])
+  expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
+
+test("the CommonJS build refreshes where modules have no `import()`, as in Jest", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+  const { "file.cjs": text = "" } = await builtModules("file")
+  const module = { exports: {} as { refreshFile(path: string, options: object): Promise<unknown> } }
+  compileFunction(text, ["module", "require"])(module, createRequire(import.meta.url))
+
+  await module.exports.refreshFile(file, { ...options, sender: false })
+
   expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
 })
