@@ -18,7 +18,7 @@ import { pipeline } from "node:stream/promises"
 
 import { usageError } from "#base/errors"
 import { isLoopback } from "#oauth/loopback"
-import { httpAgentForUrl } from "#http/agent"
+import { httpAgentForUrl } from "#http/connection"
 import { addSystemAuthorities } from "#http/authorities"
 import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
 import { type Header, headersOf, forwardedHeaders } from "#http/headers"

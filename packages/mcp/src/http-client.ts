@@ -9,7 +9,7 @@ import { type Agent, type IncomingMessage, request } from "node:http"
 import { request as tlsRequest } from "node:https"
 
 import { quote } from "#base/errors"
-import { httpAgentForUrl } from "#http/agent"
+import { httpAgentForUrl } from "#http/connection"
 import { waitForResponse } from "#http/answer"
 import { addSystemAuthorities } from "#http/authorities"
 import { requestHeaders, wantsNewDpopProof } from "#http/authorization"

@@ -107,6 +107,7 @@ export const OWN_CAUSES = {
     "claimed_elsewhere",
     "going_to_sleep",
     "CLAIM_REFUSED",
+    "FOREIGN_SOCKET",
     "REFUSED",
   ],
   transient: ["transient", "NOT_NEEDED", "endpoint_moved"],

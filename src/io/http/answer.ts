@@ -1,14 +1,19 @@
 /** Reads the response to a request that this program sends. The body's length is limited. */
 
+import type { EventEmitter } from "node:events"
 import type { ClientRequest, IncomingMessage } from "node:http"
 
 /** @throws the connection's error, which has a `code`. */
 export function waitForResponse(sent: ClientRequest): Promise<IncomingMessage> {
+  return waitFor(sent, "response")
+}
+
+/** Returns the first value of an event of a socket or a request, unless that fails or closes. */
+export function waitFor<Value>(emitter: EventEmitter, event: string): Promise<Value> {
   return new Promise((resolve, reject) => {
-    sent.once("response", resolve).on("error", reject)
-    // Some servers switch to another protocol without being asked. Then Node emits neither of the
-    // events above, and only this handler ends the wait.
-    sent.once("close", () => reject(errorWithCode("ECONNRESET")))
+    emitter.once(event, resolve).on("error", reject)
+    // There may be no error, for example if a server switches to another protocol unasked.
+    emitter.once("close", () => reject(errorWithCode("ECONNRESET")))
   })
 }
 

@@ -5,7 +5,6 @@
  */
 
 import { readFileSync, statSync } from "node:fs"
-import { isIP } from "node:net"
 import type * as Tls from "node:tls"
 
 import { tryOrNull } from "../../core/base/errors.ts"
@@ -32,19 +31,6 @@ export function authorities(): string[] | undefined {
   // Ask Node each time, because an application can add authorities at any time. A renewed authority
   // may have its old name, and OpenSSL takes the first one with that name.
   return [...new Set([...found.certificates, ...nodeTls().getCACertificates("default")])]
-}
-
-/**
- * Returns the options for a TLS connection to a host. They are set explicitly, so that
- * NODE_TLS_REJECT_UNAUTHORIZED can't send a refresh token to a forged server.
- */
-export function trustFor(host: string): Tls.ConnectionOptions {
-  const ca = authorities()
-  return {
-    rejectUnauthorized: true,
-    ...(isIP(host) === 0 && { servername: host }),
-    ...(ca && { ca }),
-  }
 }
 
 /**

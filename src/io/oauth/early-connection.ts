@@ -8,8 +8,8 @@ import type { Socket } from "node:net"
 import type { TLSSocket } from "node:tls"
 
 import type { PreopenedConnection } from "../../core/ports/token-endpoint.ts"
-import { proxyOf } from "../http/proxy.ts"
-import { dial, parseTarget, type Target } from "../http/target.ts"
+import { chooseProxy, dial } from "../http/connection.ts"
+import { parseTarget, type Target } from "../http/target.ts"
 
 /**
  * How long to keep an unused connection, in ms. Servers wait longer than this for the first
@@ -31,7 +31,7 @@ const sockets = new WeakMap<PreopenedConnection, Waiting>()
  */
 export function connectEarly(
   url: string,
-  proxy: string | null = proxyOf(url),
+  proxy: string | null = chooseProxy(url),
 ): PreopenedConnection {
   const target = parseTarget(url)
   if (typeof target === "string" || proxy !== null) return { close: () => undefined }
@@ -41,14 +41,11 @@ export function connectEarly(
   const connection: PreopenedConnection = { close }
   // A failure does no harm, because `exchange.ts` opens a new connection.
   socket.on("error", close)
+  // A mock may pretend a handshake. A request would then wait in vain for the real one.
+  socket.once("secureConnect", () => (socket as TLSSocket).authorized || close())
   const late = setTimeout(close, UNUSED_MS).unref()
   sockets.set(connection, { socket, target, late })
   return connection
-}
-
-/** True if a request can be sent on the connection. */
-export function isReady({ secure }: Target, socket: Socket): boolean {
-  return secure ? (socket as TLSSocket).authorized : !socket.connecting
 }
 
 /**

@@ -11,21 +11,17 @@ import { ORDER_SEND_TIMEOUT_MS, RESPONSE_TIMEOUT_MS } from "../../core/refresh/t
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import type { Exchange, ExchangePhase, PreparedRequest } from "../../core/oauth/types.ts"
 import type { ExchangeOptions, SendExchange } from "../../core/ports/token-endpoint.ts"
-import { addSystemAuthorities } from "../http/authorities.ts"
-import { isReady, takeEarlyConnection } from "./early-connection.ts"
+import { chooseProxy, codeThroughProxy, openRequest } from "../http/connection.ts"
 import { type Header, headersOf } from "../http/headers.ts"
-import { proxyOf } from "../http/proxy.ts"
-import { dial, parseTarget, type Target } from "../http/target.ts"
-import { codeThroughProxy } from "../http/tunnel.ts"
+import { parseTarget, type Target } from "../http/target.ts"
+import { takeEarlyConnection } from "./early-connection.ts"
 
 /**
  * The longest body, in bytes. This is far more than servers send, because a response that is cut
- * off here may have held the only refresh token that still works. `BODY_BYTES_MAX` and
- * `HEADER_BYTES_MAX` together fit into the refresh worker's record (`EXCHANGE_BYTES_MAX`), even
- * after encoding.
+ * off here may have held the only refresh token that still works. Together with the longest
+ * headers, it fits into the refresh worker's record (`EXCHANGE_BYTES_MAX`), even after encoding.
  */
 const BODY_BYTES_MAX = 3_145_728
-const HEADER_BYTES_MAX = 524_288
 /**
  * How long to continue reading after the time-out, in ms. Timers run before sockets are read. If
  * the process was stopped for longer than the time-out, the response may be waiting in its socket,
@@ -45,17 +41,12 @@ export const sendExchange: SendExchange = (request, options) =>
   new Promise((resolve) => new Attempt(request, options, resolve).start())
 
 class Attempt {
-  /**
-   * Gets `node:http` this way because an import would read every export, among them WebSocket,
-   * which loads all of undici. That takes 25 ms, and a caller waits for it if the refresh worker
-   * wasn't started ahead of time. A process that has a refresh worker never loads `node:http`.
-   */
-  readonly #http = process.getBuiltinModule("node:http")
   readonly #request: PreparedRequest
   readonly #options: ExchangeOptions
   readonly #resolve: (exchange: Exchange) => void
   readonly #startedAtMs = Date.now()
   readonly #chunks: Buffer[] = []
+  readonly #connection = new AbortController()
   #bytes = 0
   #phase: ExchangePhase = "prepare"
   #usesProxy = false
@@ -65,8 +56,6 @@ class Attempt {
   #head: { readonly status: number; readonly headers: readonly Header[] } | null = null
   #timer: NodeJS.Timeout | undefined
   #connectTimer: NodeJS.Timeout | undefined
-  #socket: Socket | undefined
-  #outgoing: ClientRequest | undefined
 
   constructor(
     request: PreparedRequest,
@@ -89,57 +78,41 @@ class Attempt {
     // A refresh may not be sent over a later connection, so waiting for one only keeps the lock.
     this.#connectTimer = setTimeout(() => this.#end("TIMEOUT"), ORDER_SEND_TIMEOUT_MS)
     try {
-      // Check the headers before the claim, because an attempt that is claimed and then fails on a
-      // header would count as sent.
+      // A header that can't be sent is a wrong setting, so it must not look like a failed connection.
+      const http = process.getBuiltinModule("node:http")
       for (const [name, value] of this.#request.headers) {
-        this.#http.validateHeaderName(name)
-        this.#http.validateHeaderValue(name, value)
+        http.validateHeaderName(name)
+        http.validateHeaderValue(name, value)
       }
-      this.#phase = "connect"
-      this.#socket = this.#dial(target)
+      this.#connect(target)
     } catch (error) {
       this.#end(systemErrorCode(error))
     }
   }
 
-  #dial(target: Target): Socket {
-    const { ahead, proxy = proxyOf(this.#request.url) } = this.#options
+  #connect(target: Target): void {
+    const { ahead, proxy = chooseProxy(this.#request.url) } = this.#options
+    this.#phase = "connect"
     this.#usesProxy = proxy !== null && target.secure
-    const taken = ahead === undefined ? null : takeEarlyConnection(ahead, target)
-    const socket = taken ?? dial(target, proxy)
-    socket.on("error", (error: NodeJS.ErrnoException) => {
-      // Nothing was sent, so the same attempt continues over another connection.
-      if (this.#outgoing === undefined && !this.#done && addSystemAuthorities(error)) {
-        this.#phase = "connect"
-        this.#socket = this.#dial(target)
-        return
-      }
-      const isLookup = error.syscall === "getaddrinfo" || error.code === "ENOTFOUND"
-      if (this.#phase === "connect" && isLookup) this.#phase = "dns"
-      // Once the request has the socket, it reports the error itself, after it has read what came
-      // before the error.
-      if (this.#outgoing === undefined) this.#end(systemErrorCode(error))
-    })
-    socket.on("close", () => {
-      if (this.#outgoing === undefined && socket === this.#socket) this.#end("ECONNRESET")
-    })
-    if (taken !== null && isReady(target, taken)) {
-      // Don't send at once, because the field `#socket` is set only when this function has
-      // returned.
-      queueMicrotask(() => this.#claimAndSend(target))
-      return socket
+    const early = ahead === undefined ? null : takeEarlyConnection(ahead, target)
+    // These phases say that nothing was sent, so no late event of a socket may return to them.
+    const enter = (phase: ExchangePhase): void => void (this.#connected || (this.#phase = phase))
+    const onSocket = (socket: Socket): void => {
+      enter(target.secure && socket === early && !socket.connecting ? "tls" : "connect")
+      if (target.secure) socket.once("connect", () => enter("tls"))
     }
-    if (target.secure && taken !== null && !socket.connecting) this.#phase = "tls"
-    else if (target.secure) {
-      socket.once("connect", () => {
-        this.#phase = "tls"
+    const headers = { ...Object.fromEntries(this.#request.headers), connection: "close" }
+    const { signal } = this.#connection
+    openRequest(target, { method: "POST", headers, proxy, signal, early, onSocket })
+      .then((outgoing) => this.#claimAndSend(outgoing))
+      .catch((error: NodeJS.ErrnoException) => {
+        const isLookup = error.syscall === "getaddrinfo" || error.code === "ENOTFOUND"
+        if (this.#phase === "connect" && isLookup) enter("dns")
+        this.#end(systemErrorCode(error))
       })
-    }
-    socket.once(target.secure ? "secureConnect" : "connect", () => this.#claimAndSend(target))
-    return socket
   }
 
-  #claimAndSend(target: Target): void {
+  #claimAndSend(outgoing: ClientRequest): void {
     if (this.#done) return
     clearTimeout(this.#connectTimer)
     this.#connected = true
@@ -149,41 +122,9 @@ class Attempt {
     } catch (error) {
       return this.#end(errorCodeOrNull(error) === "STORE_FULL" ? "STORE_FULL" : "CLAIM_FAILED")
     }
+    // The claim may have cancelled the exchange, which is then on record as not sent.
+    if (this.#done) return
     this.#phase = "send"
-    try {
-      this.#send(target)
-    } catch (error) {
-      this.#end(systemErrorCode(error))
-    }
-  }
-
-  #send(target: Target): void {
-    const { headers, body } = this.#request
-    const bytes = Buffer.from(body, "utf8")
-    // VS Code replaces `http.request` with a function that adds its own agent. That would ignore
-    // this socket, and send the token over a new connection without TLS.
-    const outgoing = new this.#http.ClientRequest({
-      // Don't add `agent: false`: with `createConnection` it would open another connection.
-      createConnection: () => this.#socket as Socket,
-      method: "POST",
-      host: target.hostname,
-      port: target.port,
-      path: target.path,
-      setHost: false,
-      // Node's own limit of 16 KiB is too small for some gateways, which add cookies and policies.
-      maxHeaderSize: HEADER_BYTES_MAX,
-      // If a proxy has folded a header, a strict parser drops the whole response, and the new
-      // refresh token with it. Strict parsing guards against a second response on the same
-      // connection, and here there is none.
-      insecureHTTPParser: true,
-      headers: {
-        ...Object.fromEntries(headers),
-        host: target.host,
-        connection: "close",
-        "content-length": bytes.length,
-      },
-    })
-    this.#outgoing = outgoing
     outgoing.on("finish", () => {
       this.#bodySent = true
       if (this.#phase === "send") this.#phase = "response"
@@ -193,7 +134,8 @@ class Attempt {
     outgoing.on("upgrade", () => this.#end("UNEXPECTED_UPGRADE"))
     outgoing.on("error", (error) => this.#end(systemErrorCode(error)))
     outgoing.on("close", () => this.#end("ECONNRESET"))
-    outgoing.end(bytes)
+    const body = Buffer.from(this.#request.body, "utf8")
+    outgoing.setHeader("content-length", body.length).end(body)
   }
 
   #receive(incoming: IncomingMessage): void {
@@ -242,8 +184,7 @@ class Attempt {
       response,
       failure,
     })
-    this.#outgoing?.destroy()
-    this.#socket?.destroy()
+    this.#connection.abort()
   }
 }
 

@@ -15,7 +15,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import { reasonOf } from "../../../src/core/status/describe.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { proxyOf as ask } from "../../../src/io/http/proxy.ts"
-import { tunnelThrough } from "../../../src/io/http/tunnel.ts"
+import { tunnelThrough } from "../../../src/io/http/connection.ts"
 import { directFetch } from "../../../packages/refresh-once/src/sender/direct-fetch.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { type RawServer, reply, secureServer } from "../oauth/misbehaving.ts"
@@ -213,7 +213,7 @@ test("a proxy whose name can't be resolved is named as the fault", async () => {
 test("what a proxy delivers before it hangs up can still be read afterwards", async () => {
   const sent = Buffer.alloc(10_000, "x")
   const { url } = await proxy(() => `HTTP/1.1 200 OK\r\n\r\n${sent.toString()}`)
-  const tunnel = tunnelThrough(new URL(url), "as.example:443")
+  const tunnel = tunnelThrough(url, "as.example:443")
   await once(tunnel, "open")
   await setTimeout(100)
 
@@ -296,7 +296,7 @@ test("a proxy with TLS opens a tunnel only if its certificate is trusted", async
   await once(secure.listen(0, "127.0.0.1"), "listening")
   const trusted = getCACertificates("default")
   onTestFinished(() => (secure.close(), setDefaultCACertificates(trusted)))
-  const url = new URL(`https://127.0.0.1:${(secure.address() as AddressInfo).port}`)
+  const url = `https://127.0.0.1:${(secure.address() as AddressInfo).port}`
   const read = async () => String(await buffer(tunnelThrough(url, "as.example:443")))
 
   await expect(read()).rejects.toMatchObject({ code: "DEPTH_ZERO_SELF_SIGNED_CERT" })

@@ -1,0 +1,241 @@
+/**
+ * Opens every HTTP connection of the library: it chooses the proxy and the certificate authorities,
+ * and checks the certificate. Mocks, proxy agents and editors replace `http.request`, the global
+ * agents and even `http.ClientRequest`, and may then connect without TLS. So this module connects
+ * by itself, and gives a request no header or body until it has seen it on that connection.
+ *
+ * It avoids importing `node:http`. That would read every export, among them WebSocket, which takes
+ * 25 ms to load all of undici.
+ */
+
+import type { Agent, AgentOptions, ClientRequest, IncomingMessage } from "node:http"
+import { connect as connectTcp, isIP, type Socket } from "node:net"
+import { type Duplex, duplexPair } from "node:stream"
+import type { TLSSocket } from "node:tls"
+
+import { errorCodeOrNull } from "../../core/base/errors.ts"
+import { errorWithCode, waitFor } from "./answer.ts"
+import { addSystemAuthorities, authorities, nodeTls } from "./authorities.ts"
+import { proxyOf } from "./proxy.ts"
+import { parseTarget, type Target, targetOf } from "./target.ts"
+
+/** Node's own limit of 16 KiB is too small for some gateways, which add cookies and policies. */
+const HEADER_BYTES_MAX = 524_288
+/** How long to try each address, in ms. Node's 250 ms are one round trip on a mobile network. */
+const ATTEMPT_TIMEOUT_MS = 1_000
+const TUNNEL_TIMEOUT_MS = 30_000
+/** Closes an idle connection before the server does (ms), which could lose a request. */
+const IDLE_CONNECTION_MS = 4_000
+
+export interface RequestOptions {
+  readonly method: string
+  readonly headers: Readonly<Record<string, string>>
+  /** The proxy's URL, or null for a direct connection. */
+  readonly proxy: string | null
+  /** Closes the connection, also after the request was sent. */
+  readonly signal: AbortSignal | undefined
+  /** A connection from {@link dial} to use instead of a new one. */
+  readonly early?: Socket | null
+  /** Called with each connection that is tried. */
+  readonly onSocket: (socket: Socket) => void
+}
+
+/**
+ * Returns a request on a connection of its own. No byte of it is sent until the caller ends it.
+ *
+ * @throws the connection's error, or one with the code `FOREIGN_SOCKET` if a library has taken over
+ *   the request or the certificate check. Nothing has been sent then.
+ */
+export function openRequest(target: Target, options: RequestOptions): Promise<ClientRequest> {
+  const { early, headers, method, onSocket, proxy, signal } = options
+  const attempt = async (taken: Socket | null, hidesTls: boolean): Promise<ClientRequest> => {
+    signal?.throwIfAborted()
+    const socket = taken ?? dial(target, proxy, hidesTls)
+    const close = (): void => void socket.destroy()
+    signal?.addEventListener("abort", close)
+    onSocket(socket.once("close", () => signal?.removeEventListener("abort", close)))
+    return requestOn(socket, target, method, headers).catch((error: unknown) => {
+      if (!hidesTls && errorCodeOrNull(error) === "FOREIGN_SOCKET") return attempt(null, true)
+      if (addSystemAuthorities(error)) return attempt(null, hidesTls)
+      throw error
+    })
+  }
+  return attempt(early ?? null, false)
+}
+
+/** @param followsNode whether the proxy of Node's global agent applies if no variable names one. */
+export function chooseProxy(url: string, followsNode = false): string | null {
+  const named = proxyOf(url)
+  if (named !== null || !followsNode) return named
+  const { globalAgent } = process.getBuiltinModule("node:https")
+  const env = (globalAgent as { readonly options?: AgentOptions }).options?.proxyEnv
+  const proxy = env === undefined ? null : proxyOf(url, env)
+  // Node ignores a SOCKS proxy.
+  return proxy?.startsWith("http") === true ? proxy : null
+}
+
+/** Returns an agent that keeps connections to one server open, for the clients in `packages`. */
+export function httpAgentForUrl(url: string): Agent {
+  const options = { keepAlive: true, timeout: IDLE_CONNECTION_MS }
+  const target = parseTarget(url)
+  const isSecure = typeof target !== "string" && target.secure
+  const { Agent } = process.getBuiltinModule(isSecure ? "node:https" : "node:http")
+  // `parseTarget` rejects this URL, so no token is ever sent there, and Node's own agent will do.
+  if (typeof target === "string") return new Agent({ ...options, proxyEnv: process.env })
+  return Object.assign(new Agent(options), { createConnection: () => dial(target, proxyOf(url)) })
+}
+
+/**
+ * Starts a new connection, and tries both address families (RFC 8305).
+ *
+ * @param hidesTls runs TLS over a stream, which is slower. Some mocks replace `connect` of every
+ *   socket, and only pretend a handshake. This way they get encrypted bytes, and pass them on.
+ * @throws an error with the code `PROXY_INVALID`.
+ */
+export function dial(target: Target, proxy: string | null = null, hidesTls = false): Socket {
+  const { hostname: host, port } = target
+  const families = { autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_TIMEOUT_MS }
+  if (!target.secure) return connectTcp({ host, port, ...families, noDelay: true })
+  const ca = authorities()
+  const tls = {
+    // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED can't send a secret to a forged server.
+    rejectUnauthorized: true,
+    ALPNProtocols: ["http/1.1"],
+    ...(isIP(host) === 0 && { servername: host }),
+    ...(ca && { ca }),
+  }
+  if (proxy === null && !hidesTls) return nodeTls().connect({ host, port, ...families, ...tls })
+  const destination = `${isIP(host) === 6 ? `[${host}]` : host}:${port}`
+  const way =
+    proxy === null
+      ? streamOver(dial({ ...target, secure: false }))
+      : tunnelThrough(proxy, destination, hidesTls)
+  if (proxy === null) way.emit("open")
+  const socket = nodeTls().connect({ host, socket: way, ...tls })
+  way.on("error", (error) => socket.destroy(error)).once("open", () => socket.emit("connect"))
+  return socket
+}
+
+async function requestOn(
+  socket: Socket,
+  { host, hostname, path, port, secure }: Target,
+  method: string,
+  headers: RequestOptions["headers"],
+): Promise<ClientRequest> {
+  try {
+    const isReady = (): boolean => (secure ? (socket as TLSSocket).authorized : !socket.connecting)
+    if (!isReady()) await waitFor(socket, secure ? "secureConnect" : "connect")
+    if (!isReady()) throw errorWithCode("FOREIGN_SOCKET")
+    let isTaken = false
+    const outgoing = new (originalClientRequest())({
+      // Don't add `agent: false`: with `createConnection` it would open another connection.
+      createConnection: () => ((isTaken = true), socket),
+      host: hostname,
+      port,
+      method,
+      path,
+      setHost: false,
+      setDefaultHeaders: method !== "CONNECT",
+      maxHeaderSize: HEADER_BYTES_MAX,
+      // If a proxy has folded a header, a strict parser drops the whole response, and a new refresh
+      // token with it. Strict parsing guards against a second response, and here there is none.
+      insecureHTTPParser: true,
+    }).on("error", () => {})
+    if (!isTaken || (await waitFor(outgoing, "socket")) !== socket) {
+      outgoing.destroy()
+      throw errorWithCode("FOREIGN_SOCKET")
+    }
+    if (!socket.writable) throw errorWithCode("ECONNRESET")
+    for (const [name, value] of Object.entries({ ...headers, host }))
+      outgoing.setHeader(name, value)
+    return outgoing
+  } catch (error) {
+    socket.destroy()
+    throw error
+  }
+}
+
+/** Finds Node's own class behind the subclasses and proxies that mocks put in its place. */
+function originalClientRequest(): typeof ClientRequest {
+  const http = process.getBuiltinModule("node:http")
+  let prototype: object = http.ClientRequest.prototype
+  while (Object.getPrototypeOf(prototype) instanceof http.OutgoingMessage)
+    prototype = Object.getPrototypeOf(prototype) as object
+  return prototype.constructor as typeof ClientRequest
+}
+
+/**
+ * Connects through a proxy (RFC 9110 §9.3.6), which sees only the server's name and port. Writes
+ * wait until the stream emits `open`, so the caller can start TLS at once. Before that, it fails
+ * with a code `PROXY_...`, or with that of the proxy's certificate.
+ *
+ * @throws an error with the code `PROXY_INVALID`.
+ */
+export function tunnelThrough(address: string, destination: string, hidesTls = false): Duplex {
+  const url = URL.parse(address)
+  if (url?.protocol !== "http:" && url?.protocol !== "https:") throw errorWithCode("PROXY_INVALID")
+  const headers = authorizationOf(url)
+  const proxy = { ...targetOf(url), host: destination, path: destination }
+  const socket = dial(proxy, null, hidesTls)
+  const near = streamOver(socket)
+  const late = setTimeout(() => near.destroy(errorWithCode("PROXY_TIMEOUT")), TUNNEL_TIMEOUT_MS)
+  for (const event of ["open", "close"]) near.once(event, () => clearTimeout(late))
+  const fail = (error: Error): void => void near.destroy(errorBeforeOpen(error))
+  const open = ({ statusCode = 0 }: IncomingMessage, _: Socket, first: Buffer): void => {
+    if (statusCode >= 300) return void near.destroy(errorWithCode(codeOfRefusal(statusCode)))
+    socket.unshift(first)
+    near.emit("open")
+  }
+  requestOn(socket, proxy, "CONNECT", headers)
+    .then((sent) => sent.on("error", fail).once("connect", open).end())
+    .catch(fail)
+  return near
+}
+
+/** Returns a stream that carries the socket's bytes from its event `open` on. */
+function streamOver(socket: Socket): Duplex {
+  const [near, far] = duplexPair()
+  near.once("close", () => socket.destroy())
+  return near.once("open", () => {
+    far.pipe(socket).pipe(far)
+    socket.on("error", (error) => near.destroy(error))
+    // After an orderly end there may still be unread data, so only an abrupt one ends the stream.
+    socket.on("close", () => socket.readableEnded || near.destroy())
+  })
+}
+
+function authorizationOf({ password, username }: URL): Readonly<Record<string, string>> {
+  try {
+    const login = [username, password].map(decodeURIComponent).join(":")
+    // RFC 7617 §2.1: credentials are encoded as UTF-8.
+    const credentials = Buffer.from(login, "utf8").toString("base64")
+    return login === ":" ? {} : { "proxy-authorization": `Basic ${credentials}` }
+  } catch {
+    throw errorWithCode("PROXY_INVALID")
+  }
+}
+
+function codeOfRefusal(status: number): string {
+  if (status === 407) return "PROXY_AUTH"
+  return status >= 400 && status < 500 ? "PROXY_REFUSED" : "PROXY_FAILED"
+}
+
+/**
+ * Replaces the error codes of the system and of Node's parser, which would read as if the server
+ * itself had failed. The code for a certificate stays, because it says what is wrong.
+ */
+function errorBeforeOpen(error: Error): Error {
+  const code = errorCodeOrNull(error) ?? ""
+  // The proxy has ended the connection, or its response isn't HTTP.
+  if (code === "ECONNRESET" || code.startsWith("HPE_")) return errorWithCode("PROXY_FAILED")
+  return /^E(?:[A-Z]+|AI_[A-Z]+)$/.test(code) ? errorWithCode("PROXY_UNREACHABLE") : error
+}
+
+/**
+ * Returns the code to report if a connection through a proxy has failed with `code`. The system's
+ * codes and `TIMEOUT` are left to direct connections, so a cause also tells the route.
+ */
+export function codeThroughProxy(code: string): string {
+  if (code === "TIMEOUT" || code === "ETIMEDOUT") return "PROXY_TIMEOUT"
+  return /^E(?:CONN|NET|HOST|PIPE|NOTFOUND|AI_)/.test(code) ? "PROXY_FAILED" : code
+}
