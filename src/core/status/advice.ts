@@ -230,10 +230,9 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
   if (loginNeedsQuorum(status, reason))
     return stepsWithoutQuorum(status).toSpliced(1, 0, ...toLogIn)
   if (resendAwaitsQuorum(status)) return [...stepsWithoutQuorum(status), { type: "take-over" }]
-  // A resend is planned for when the lost request can't arrive any more. A takeover would race it.
-  const isTooEarly = status.nextAttemptAt != null && status.takeoverAdvised !== true
-  if (reason === "in_doubt" && isTooEarly) return toLogIn
-  if (reason === "in_doubt" || reason === "holder_away" || status.takeoverAdvised === true)
+  // The holder of an in-doubt refresh resends by itself, even if this device can't reach it. Only
+  // `status.ts` knows from when a takeover no longer races that resend.
+  if (reason === "holder_away" || status.takeoverAdvised === true)
     return [...toLogIn, { type: "take-over" }]
   if (toLogIn.length > 0) return toLogIn
   const holders = reason === "token_pending" ? absentHolders(status) : []

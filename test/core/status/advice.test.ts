@@ -214,3 +214,21 @@ test("a holder whose resend waits for a quorum is told to open a device before i
   expect(steps[0]).toMatchObject({ type: "open", devices: ["desk"] })
   expect(steps.at(-1)).toEqual({ type: "take-over" })
 })
+
+test.for([null, Date.now() + 20_000])(
+  "the takeover of an in-doubt refresh is a step only once the banner offers it (next attempt: %s)",
+  (nextAttemptAt) => {
+    const doubt = { cause: "in_doubt", inDoubtSince: 1, nextAttemptAt, suspects: ["desk"] }
+    const status = { ...READY, members: [], ...ALONE, ...doubt, quorum: true }
+    const offers = (takeoverAdvised: boolean): readonly boolean[] =>
+      [
+        advise({ ...status, takeoverAdvised }).steps,
+        describeStage({ ...status, takeoverAdvised }).actions,
+      ].map((offered) => offered.some(({ type }) => type === "take-over"))
+
+    expect([offers(false), offers(true)]).toEqual([
+      [false, false],
+      [true, true],
+    ])
+  },
+)
