@@ -82,7 +82,9 @@ test.each(["en", "zh-Hans"])(
   (language) => {
     const texts = stageTexts(language)
     // An error has no names of devices.
-    const banner = describeStage({ ...WITHOUT_STORAGE, members: [] }, texts)
+    const members = WITHOUT_STORAGE.members.map((one) => ({ ...one, name: texts.anotherDevice }))
+    const { advice: _, ...banner } = describeStage({ ...WITHOUT_STORAGE, members }, texts)
+    expect(banner.text).toContain(texts.anotherDevice)
 
     for (const error of [timedOut(WITHOUT_STORAGE), quorumNotFound(WITHOUT_STORAGE)]) {
       expect(describeError(error, texts)).toEqual(banner)

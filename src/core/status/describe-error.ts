@@ -22,7 +22,8 @@ import {
   textOf,
 } from "./describe.ts"
 import { fill } from "./fill.ts"
-import { type OwnTexts, type Reason, pageTexts, stageTexts } from "./texts.ts"
+import { stageBehind, statusBehind } from "./status-behind-error.ts"
+import { type OwnTexts, type PageTexts, type Reason, pageTexts, stageTexts } from "./texts.ts"
 
 /** The sentence for each error code. Null if the title says enough. */
 const REASONS: Readonly<Record<ErrorCode, Reason | null>> = {
@@ -93,12 +94,6 @@ const ERRORS_OF_LOGIN: ReadonlySet<string> = new Set([
   "TARGET_REFUSED",
 ])
 
-/** Opening that device ends these waits with no login. An error doesn't have its name. */
-const CAUSES_ON_ABSENT_DEVICE: ReadonlySet<string | null | undefined> = new Set([
-  "holder_away",
-  "spent_elsewhere",
-])
-
 /** After these errors the session still waits for a token. */
 const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_TOKEN"])
 
@@ -109,35 +104,33 @@ const ERRORS_WHILE_WAITING: ReadonlySet<string> = new Set(["TIMEOUT", "NO_VALID_
  */
 export function describeError(error: unknown, own: OwnTexts = {}): StageDescription {
   const known = factsOf(error)
-  const status = known && (statusBehind(known) ?? statusWithSameRemedy(known))
-  const takeoverAdvised = known?.problem === "takeover_advised"
-  const offered = status === null ? [] : describeStage({ ...status, takeoverAdvised }, own).actions
-  // `retry` forces a refresh, which doesn't repeat a login that has failed.
-  const isOfLogin = known?.code === "DISCOVERY_FAILED" || known?.code === "LOGIN_FAILED"
-  const actions = offered.filter(({ type }) => !isOfLogin || type !== "retry")
-  const description = { ...describePageError(error, own), actions }
-  const { code = "", problem, statusCause } = known ?? {}
   const texts = stageTexts("en", own)
+  const status = known && statusBehind(known, texts)
+  if (known !== null && status !== null) {
+    const { advice: _, ...banner } = describeStage(status, { ...own, open: texts.openHolder })
+    // `retry` forces a refresh, which doesn't repeat a login that has failed.
+    const isOfLogin = known.code === "DISCOVERY_FAILED" || known.code === "LOGIN_FAILED"
+    const actions = banner.actions.filter(({ type }) => !isOfLogin || type !== "retry")
+    return { ...banner, title: titleOfBanner(known, status, banner, texts), actions }
+  }
+  const remedy = known && statusWithSameRemedy(known)
+  const actions = remedy === null ? [] : describeStage(remedy, own).actions
+  const description = { ...describePageError(error, own), actions }
+  const { problem } = known ?? {}
   if (problem === "vote_pending")
     return { ...description, detail: null, action: texts.votePending, text: texts.votePending }
-  const advising = (action: string): StageDescription => ({
-    ...description,
-    action,
-    text: textOf({ ...description, action }, texts),
-  })
-  if (takeoverAdvised) return advising(texts.takeover)
-  if (problem === "no_vote")
-    return advising(texts.precautions["stay-near"].replaceAll("{device}", texts.votingDevice))
-  if (CAUSES_ON_ABSENT_DEVICE.has(statusCause)) return advising(texts.openHolder)
   if (problem === undefined || !Object.hasOwn(texts.storageProblems, problem)) return description
   const failure = describeStorageFailure(problem, texts)
-  const title = ERRORS_WHILE_WAITING.has(code) ? texts.titles.storage : description.title
-  return { ...description, ...failure, title, text: textOf(failure, texts) }
+  return { ...description, ...failure, text: textOf(failure, texts) }
 }
 
-function statusBehind({ code, kind, statusCause: cause }: ErrorFacts): StageStatus | null {
-  const stage = kind === "login" || code === "NOT_A_MEMBER" ? "relogin" : "connecting"
-  return cause === undefined ? null : { stage, cause, suspects: [], members: [] }
+function titleOfBanner(
+  { code }: ErrorFacts,
+  { stage }: StageStatus,
+  { title }: StageDescription,
+  texts: PageTexts,
+): string {
+  return stage === "relogin" || ERRORS_WHILE_WAITING.has(code) ? title : texts.titles.failed
 }
 
 function statusWithSameRemedy(error: ErrorFacts): StageStatus | null {
@@ -154,12 +147,10 @@ function statusWithSameRemedy(error: ErrorFacts): StageStatus | null {
 export function describePageError(error: unknown, own: OwnTexts = {}): StageDescription {
   const known = factsOf(error)
   const texts = pageTexts("en", own)
-  const status = known && statusBehind(known)
+  const status = known && stageBehind(known)
   if (known !== null && status !== null) {
     const why = describePageStage(status, own)
-    return status.stage === "relogin" || ERRORS_WHILE_WAITING.has(known.code)
-      ? why
-      : { ...why, title: texts.titles.failed }
+    return { ...why, title: titleOfBanner(known, status, why, texts) }
   }
   const causes = errorCauseChain(error)
   const cause =

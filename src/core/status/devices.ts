@@ -37,8 +37,10 @@ export function absentDevices(status: Pick<AdviceStatus, "members">): readonly A
 
 export const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
 export const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
-export const namesOf = (members: readonly AdviceMember[]): readonly string[] =>
-  members.map(({ name }) => name)
+/** The devices behind an error have no names of their own, and share a description. */
+export const namesOf = (members: readonly AdviceMember[]): readonly string[] => [
+  ...new Set(members.map(({ name }) => name)),
+]
 
 export function mayRefresh({ members }: Pick<AdviceStatus, "members">): boolean {
   return members.some((one) => one.self && isFull(one))

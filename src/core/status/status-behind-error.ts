@@ -1,0 +1,48 @@
+/**
+ * Rebuilds the status that an error stands for, so that the code that writes the banners also
+ * advises on the error. An error has no names of devices, but its cause and its problem say which
+ * devices there must be.
+ */
+
+import type { ErrorFacts } from "../base/errors.ts"
+import { STORAGE_WITNESS_KEY } from "../refresh/state/member-id.ts"
+import type { AdviceMember, StageStatus } from "./advice-types.ts"
+import type { AllStageTexts } from "./texts.ts"
+
+const SELF: AdviceMember = { id: "self", name: "self", connected: true, self: true }
+const STORAGE: AdviceMember = {
+  ...absent(`${STORAGE_WITNESS_KEY}.1`, "storage"),
+  capability: "witness",
+}
+
+/** Only the stage and its cause. Null if the error names no cause. */
+export function stageBehind({ code, kind, statusCause: cause }: ErrorFacts): StageStatus | null {
+  const stage = kind === "login" || code === "NOT_A_MEMBER" ? "relogin" : "connecting"
+  return cause === undefined ? null : { stage, cause, suspects: [], members: [] }
+}
+
+/** Null if the error says nothing about the state of the login. */
+export function statusBehind(error: ErrorFacts, texts: AllStageTexts): StageStatus | null {
+  const { code, problem = "" } = error
+  const isOfStorage = Object.hasOwn(texts.storageProblems, problem)
+  // A call for a token names these problems only if they cost the quorum. A setup names any.
+  const isOfQuorum = ["NO_QUORUM", "NO_VALID_TOKEN", "TIMEOUT"].includes(code)
+  const lacksQuorum = isOfQuorum && (isOfStorage || problem === "no_vote")
+  const status = stageBehind(lacksQuorum ? { ...error, statusCause: "no_quorum" } : error)
+  if (status === null) return null
+  const other = absent("other", texts.anotherDevice)
+  if (problem === "takeover_advised") return { ...status, takeoverAdvised: true }
+  if (problem === "no_vote") {
+    const voters = ["first", "second"].map((id) => absent(id, texts.votingDevice))
+    const members = [{ ...SELF, role: "learner" } as const, ...voters, STORAGE]
+    return { ...status, members, storageWitness: "ok" }
+  }
+  if (isOfStorage) return { ...status, members: [SELF, other, STORAGE], storageWitness: problem }
+  if (status.cause === "holder_away" || status.cause === "spent_elsewhere")
+    return { ...status, members: [SELF, other], suspects: [other.id] }
+  return status
+}
+
+function absent(id: string, name: string): AdviceMember {
+  return { id, name, connected: false, self: false }
+}
