@@ -145,8 +145,23 @@ export function certainReplayPolicy(known: KnownServer | null): ReplayPolicy | u
 }
 
 /** Returns the policy that the application or the user has declared, if any. */
-export function namedReplayPolicy(own: KnownProvider | undefined): ReplayPolicy | undefined {
+function namedReplayPolicy(own: KnownProvider | undefined): ReplayPolicy | undefined {
   return own?.isPolicyOpen === true ? undefined : own?.settings.replayPolicy
+}
+
+/**
+ * Returns the policy that was declared for a client on this device, if any.
+ *
+ * @param own what an application has given to the device for that client.
+ * @param chosen the settings whose policy the user has named, as with the CLI.
+ */
+export function declaredReplayPolicy(
+  client: ClientIdentity,
+  own: KnownProvider | undefined,
+  chosen: ProviderSettings | null = null,
+): ReplayPolicy | undefined {
+  const ofUser = chosen !== null && isSameClient(chosen, client) ? chosen.replayPolicy : undefined
+  return namedReplayPolicy(own) ?? ofUser
 }
 
 const STRICT: ReplayPolicy = { type: "strict" }

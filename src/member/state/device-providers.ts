@@ -8,10 +8,10 @@ import { isDeepStrictEqual } from "node:util"
 
 import { stricterPolicy } from "../../core/oauth/policy.ts"
 import {
+  declaredReplayPolicy,
   findProvider,
   isSameClient,
   type KnownProvider,
-  namedReplayPolicy,
   relationTo,
   withProvider,
 } from "../../core/oauth/provider.ts"
@@ -45,9 +45,7 @@ export class DeviceProviders {
 
   /** Returns the replay policy that an application or the user has declared on this device. */
   declaredPolicy(client: ClientIdentity): ReplayPolicy | undefined {
-    const chosen = this.#store?.chosen?.()
-    const ofUser = chosen != null && isSameClient(chosen, client) ? chosen.replayPolicy : undefined
-    return namedReplayPolicy(this.find(client)) ?? ofUser
+    return declaredReplayPolicy(client, this.find(client), this.#store?.chosen?.())
   }
 
   /**

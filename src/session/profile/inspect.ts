@@ -4,8 +4,18 @@
  */
 
 import { storeError, tryOrNull } from "../../core/base/errors.ts"
-import type { ProviderSettings, ClientIdentity, RequestFormat } from "../../core/oauth/types.ts"
-import { findProvider, isSameClient, replayPolicyFor } from "../../core/oauth/provider.ts"
+import type {
+  ProviderSettings,
+  ClientIdentity,
+  ReplayPolicy,
+  RequestFormat,
+} from "../../core/oauth/types.ts"
+import {
+  declaredReplayPolicy,
+  findProvider,
+  isSameClient,
+  replayPolicyFor,
+} from "../../core/oauth/provider.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { ClusterState, LogEntry, MemberId, TokenPair } from "../../core/refresh/types.ts"
@@ -16,7 +26,7 @@ import { decodeAdmission } from "../../io/wire/admission.ts"
 import { decodeState } from "../../io/wire/entries.ts"
 import { FrameError } from "../../io/wire/errors.ts"
 import { decodeEntryWithoutSignature } from "../../io/wire/signed.ts"
-import { notInitialized, readRecord } from "./settings.ts"
+import { chosenSettings, notInitialized, readRecord } from "./settings.ts"
 import { decryptCachedToken } from "./cached-token.ts"
 
 export interface ProfileFacts {
@@ -27,6 +37,8 @@ export interface ProfileFacts {
   readonly provider: ProviderSettings | null
   /** What an application on this device has set for that provider. May contain secrets. */
   readonly format?: RequestFormat | undefined
+  /** The replay policy that was declared on this device. Null if none was. */
+  readonly declaredPolicy?: ReplayPolicy | null | undefined
   /** The lifetimes of the newest saved token pair, in ms. Null if there was no login. */
   readonly lifetimes: {
     readonly accessMs: number
@@ -50,7 +62,8 @@ export function inspectProfile(directory: ProfileDirectory, sealed: AtRestCipher
   const moved = movedClient(directory, sealed)
   if (agreed === null) return { provider: null, lifetimes }
   const own = findProvider(record.applications ?? [], moved ?? agreed)
-  const facts = { format: own?.format, lifetimes }
+  const declared = declaredReplayPolicy(moved ?? agreed, own, chosenSettings(record))
+  const facts = { format: own?.format, declaredPolicy: declared ?? null, lifetimes }
   if (moved === undefined) return { ...facts, provider: agreed }
   const replayPolicy = replayPolicyFor(moved, agreed, own)
   return { ...facts, provider: own === undefined ? null : { ...own.settings, replayPolicy } }

@@ -222,3 +222,19 @@ test("`doctor` shows no token, no client secret and no key", async () => {
   const words = said.match(/[A-Za-z0-9_-]{16,}/g) ?? []
   expect(words.filter((word) => one.server.numberOf(word) !== undefined)).toEqual([])
 })
+
+test("`doctor` says whether the policy strict was declared or assumed", async () => {
+  const one = await lab({ accessTokenTtlSeconds: 600 })
+  await one.loggedIn()
+  expect((await doctor(one)).of("replay_policy")).toMatchObject({
+    detail: expect.stringMatching(/^strict, assumed: .*within seconds/),
+    hint: expect.stringContaining("quorate set replay-policy"),
+  })
+
+  await one.run("set", "replay-policy", "strict")
+
+  expect((await doctor(one)).of("replay_policy")).toMatchObject({
+    detail: expect.stringMatching(/^strict, declared on this device: .*about to expire/),
+    hint: null,
+  })
+})

@@ -23,10 +23,10 @@ async function findings(context: Context): Promise<readonly Check[]> {
   if (directory === null) return checks
   const primary = await checkPrimary(directory)
   if (inspected === null) return [...checks, primary.check]
-  const { format, lifetimes, provider } = inspected
+  const { declaredPolicy, format, lifetimes, provider } = inspected
   const [programs, server, members] = await Promise.all([
     programStates(context.profile),
-    provider === null ? [] : checkServer(provider, format),
+    provider === null ? [] : checkServer(provider, format, declaredPolicy),
     primary.answers ? checkMembers(context) : [],
   ])
   return [
