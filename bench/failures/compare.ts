@@ -1,4 +1,4 @@
-/** Takes this build, another release and a plain client through the same failures. */
+/** Takes this build, a plain client and optionally another release through the same failures. */
 
 import {
   type AuthorizationServer,
@@ -18,8 +18,9 @@ const POLICIES = {
 const TRIALS_AT_ONCE = 28
 
 export async function compareFailures(other: Package | null): Promise<readonly Line[]> {
-  if (other === null) throw new Error("name the previous release with --beside TARBALL")
   print("Logins kept, and the time to a token. This takes about ten minutes")
+  print("The proxy fails HEAD whenever it would fail a refresh, except where HEAD works")
+  const rivals = { ...(other && { [other.name]: other.library }), "Plain client": PLAIN_CLIENT }
   buildPackage()
   const servers = new Map<string, AuthorizationServer>()
   for (const [name, replayPolicy] of Object.entries(POLICIES))
@@ -31,13 +32,14 @@ export async function compareFailures(other: Package | null): Promise<readonly L
   const lines = FAILURES.flatMap((failure) =>
     [...servers].flatMap(([name, server]) =>
       [1, 2].map(async (computers): Promise<Line> => {
-        const cells = [PACKAGE.library, other.library, PLAIN_CLIENT].map((library) =>
+        const cells = [PACKAGE.library, ...Object.values(rivals)].map((library) =>
           cellOf(queue, { computers, failure, library, server }),
         )
-        const [result = "", released = "", plain = ""] = await Promise.all(cells)
+        const [result = "", ...others] = await Promise.all(cells)
         const measured = `${failure.name}; ${name}; ${computers === 1 ? "one computer" : "two"}`
-        print(`  ${measured}: ${result} | ${released} | ${plain}`)
-        return { measured, result, beside: { [other.name]: released, "Plain client": plain } }
+        print(`  ${measured}: ${[result, ...others].join(" | ")}`)
+        const beside = Object.keys(rivals).map((rival, at) => [rival, others[at] ?? ""] as const)
+        return { measured, result, beside: Object.fromEntries(beside) }
       }),
     ),
   )

@@ -7,6 +7,8 @@ export interface Failure {
   readonly name: string
   /** One for each login. `count` is that of the earlier requests, `ms` the time since the first. */
   readonly fates: readonly ((count: number, ms: number) => Fate)[]
+  /** `HEAD` works all the time. Otherwise it gets a 502 whenever a refresh would. */
+  readonly hasWorkingHead?: true
   /** The application is killed once the server has rotated the token, and is started again. */
   readonly kills?: true
   /** Two processes ask at the same moment. */
@@ -31,8 +33,11 @@ export const FAILURES: readonly Failure[] = [
   { name: "One 502", fates: blip("dropped") },
   { name: "One 502 after the rotation", fates: blip("processed") },
   { name: "Outage of 10 s", fates: outage(10_000) },
+  { name: "Outage of 30 s", fates: outage(30_000) },
+  { name: "Outage of 30 s, `HEAD` works", fates: outage(30_000), hasWorkingHead: true },
   { name: "Outage of 2 min", fates: outage(TWO_MINUTES_MS) },
   { name: "Overload of 2 min", fates: overload },
+  { name: "Overload of 2 min, `HEAD` works", fates: overload, hasWorkingHead: true },
   { name: "Kill during the refresh", fates: [() => "served"], kills: true },
   { name: "Simultaneous refreshes", fates: [() => "served"], isSimultaneous: true },
 ]

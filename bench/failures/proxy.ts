@@ -17,6 +17,7 @@ export class FailingProxy {
   beforeFirstResponse: () => Promise<void> = async () => {}
   readonly #upstream: AuthorizationServer
   readonly #fate: Failure["fates"][number]
+  readonly #hasWorkingHead: boolean
   readonly #server: Server = createServer((request, response) => {
     this.#handle(request, response).catch(() => response.destroy())
   })
@@ -25,9 +26,10 @@ export class FailingProxy {
   #count = 0
   #firstAt: number | undefined
 
-  constructor(upstream: AuthorizationServer, fate: Failure["fates"][number]) {
+  constructor(upstream: AuthorizationServer, fate: Failure["fates"][number], failure: Failure) {
     this.#upstream = upstream
     this.#fate = fate
+    this.#hasWorkingHead = failure.hasWorkingHead === true
   }
 
   /** @returns the URL of the token endpoint. */
@@ -49,6 +51,7 @@ export class FailingProxy {
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (request.method === "HEAD") return void response.writeHead(this.#statusOfHead()).end()
     const form = new URLSearchParams(await text(request))
     const count = this.#count++
     this.#firstAt ??= performance.now()
@@ -64,6 +67,12 @@ export class FailingProxy {
     if (count === 0) await this.beforeFirstResponse()
     response.writeHead(answer.status, { "content-type": "application/json" })
     response.end(JSON.stringify(body))
+  }
+
+  /** A `HEAD` request doesn't count, and never reaches the server. */
+  #statusOfHead(): number {
+    if (this.#hasWorkingHead || this.#firstAt === undefined) return 405
+    return this.#fate(this.#count, performance.now() - this.#firstAt) === "served" ? 405 : 502
   }
 
   #forward(body: URLSearchParams): Promise<Response> {

@@ -37,7 +37,7 @@ export class Trial {
 
   constructor(conditions: Conditions) {
     this.#conditions = conditions
-    this.#proxy = new FailingProxy(conditions.server, conditions.fate)
+    this.#proxy = new FailingProxy(conditions.server, conditions.fate, conditions.failure)
   }
 
   /** Starts the applications, and leaves them with an expired access token. */
