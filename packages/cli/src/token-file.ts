@@ -1,13 +1,14 @@
 /**
  * Keeps a file with the current access token, for programs that can only read a file. Decides what
  * is written. Readers see the old file or the new one, never half of it, unless the file
- * is written in place.
+ * is written in place. Content that quorate didn't write is copied before it is replaced.
  */
 
 import { createHash, randomBytes } from "node:crypto"
 import {
   chmodSync,
   chownSync,
+  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -20,7 +21,8 @@ import {
 import { join } from "node:path"
 
 import { authorizationHeaderValue } from "#http/authorization"
-import { tryOrNull, errorCodeOrNull } from "#base/errors"
+import { tryOrNull, errorCodeOrNull, type QuorateError } from "#base/errors"
+import { writeDurably } from "#files/change-file"
 import { replaceFile } from "#files/name-draft"
 import { systemClock } from "#internal/io/machine/clock"
 import { resolveUserPath } from "#internal/io/machine/profile"
@@ -92,14 +94,27 @@ const VALUES = {
 export async function keepTokenFile(
   session: Session,
   file: TokenFile,
-  { profile, signal }: Pick<Context, "profile" | "signal">,
+  { output, profile, signal }: Pick<Context, "output" | "profile" | "signal">,
   report: (error: unknown) => void,
 ): Promise<void> {
   const { isInPlace, path, text } = file
   let written: string | null = null
+  let warned: string | null = null
+  /** Copies the content unless it is quorate's. Returns its digest if it is. */
+  const protect = (): string | undefined => {
+    const content = readIfPresent(path)
+    if (content.length === 0) return undefined
+    const digest = digestOf(content)
+    if (isOwn(readNote(noteOf(profile, path)), digest)) return digest
+    const warning = backUp(path, content)
+    if (warning !== warned) output.note(warning)
+    warned = warning
+    return undefined
+  }
   const remove = (): void => {
     written = null
     try {
+      protect()
       discard(path, isInPlace)
     } catch (error) {
       if (errorCodeOrNull(error) !== "ENOENT") report(error)
@@ -108,7 +123,7 @@ export async function keepTokenFile(
   const update = (token: Token): void => {
     const next = `${text(token)}\n`
     if (next === written) return
-    noteFile(profile, path, next)
+    writeNote(profile, { path, digest: digestOf(next), previous: protect() })
     write(file, next)
     written = next
   }
@@ -116,32 +131,78 @@ export async function keepTokenFile(
   await followToken({ ...system, session, signal, write: update, remove, report })
 }
 
+function readIfPresent(path: string): Uint8Array {
+  try {
+    return existsSync(path) ? readFileSync(path) : new Uint8Array()
+  } catch (error) {
+    throw cannotBackUp(path, error)
+  }
+}
+
+/** These errors mean that a folder is read-only for this user. */
+const READ_ONLY: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EROFS"])
+
+/**
+ * Saves the content beside its file. The name depends on the content, so a repeated attempt makes
+ * no second copy, and a later copy replaces no earlier one.
+ *
+ * @returns the warning for the user.
+ */
+function backUp(path: string, content: Uint8Array): string {
+  const copy = `${path}.before-quorate-${digestOf(content).slice(0, 12)}`
+  const warning = `warning: ${path} had content that quorate didn't write`
+  try {
+    writeDurably(copy, content)
+    return `${warning}. It is saved in ${copy}`
+  } catch (error) {
+    // A container may have only the file mounted, and must still get its token.
+    if (!READ_ONLY.has(errorCodeOrNull(error))) throw cannotBackUp(path, error)
+    return `${warning}. It can't be saved, because the folder is read-only`
+  }
+}
+
+function cannotBackUp(path: string, error: unknown): QuorateError {
+  const code = errorCodeOrNull(error) ?? "unknown"
+  return cliUsageError(`${path} is left as it is, because its content cannot be copied (${code})`)
+}
+
 interface WrittenFile {
   readonly path: string
   /** The SHA-256 of what was written last. */
   readonly digest: string
+  /** That of quorate's content before. The note comes first, so the file may still have that. */
+  readonly previous?: string | undefined
 }
 
-const digestOf = (text: string): string => createHash("sha256").update(text).digest("hex")
+const digestOf = (content: string | Uint8Array): string =>
+  createHash("sha256").update(content).digest("hex")
 const notesOf = (profile: string): string => join(profile, TOKEN_FILE_NOTES_FOLDER)
+const noteOf = (profile: string, path: string): string =>
+  join(notesOf(profile), digestOf(path).slice(0, 16))
 
-function noteFile(profile: string, path: string, text: string): void {
-  const notes = notesOf(profile)
-  mkdirSync(notes, { recursive: true, mode: 0o700 })
-  const content: WrittenFile = { path, digest: digestOf(text) }
-  writeFileSync(join(notes, digestOf(path).slice(0, 16)), JSON.stringify(content), { mode: 0o600 })
+const isOwn = (note: WrittenFile | null, digest: string): boolean =>
+  note?.digest === digest || note?.previous === digest
+
+function readNote(note: string): WrittenFile | null {
+  return tryOrNull(() => JSON.parse(readFileSync(note, "utf8")) as WrittenFile)
+}
+
+function writeNote(profile: string, note: WrittenFile): void {
+  mkdirSync(notesOf(profile), { recursive: true, mode: 0o700 })
+  writeDurably(noteOf(profile, note.path), JSON.stringify(note))
 }
 
 /**
  * Removes the files with an access token that `run --write-token` has left. Files that were changed
- * since then are left alone.
+ * since then are left alone, and so are the copies of earlier content.
  */
 export function removeTokenFiles(profile: string): void {
   const notes = notesOf(profile)
   for (const name of tryOrNull(() => readdirSync(notes)) ?? []) {
+    const note = readNote(join(notes, name))
+    if (note === null) continue
     tryOrNull(() => {
-      const { digest, path } = JSON.parse(readFileSync(join(notes, name), "utf8")) as WrittenFile
-      if (digestOf(readFileSync(path, "utf8")) === digest) discard(path)
+      if (isOwn(note, digestOf(readFileSync(note.path)))) discard(note.path)
     })
   }
 }

@@ -63,7 +63,7 @@ test("resetting a profile also removes the file that `run --write-token` wrote, 
     await keepTokenFile(
       session as unknown as Session,
       file,
-      { profile, signal: ended.signal },
+      { profile, signal: ended.signal } as Context,
       written,
     )
   }

@@ -3,22 +3,32 @@ import {
   chownSync,
   existsSync,
   linkSync,
+  readdirSync,
   readFileSync,
   statSync,
   writeFileSync,
 } from "node:fs"
 import { join } from "node:path"
 
-import { describe, expect, test } from "vitest"
+import { describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { keepTokenFile, parseTokenFileOption } from "../src/token-file.ts"
+import type { Output } from "../src/terminal/output.ts"
+import { keepTokenFile, parseTokenFileOption, removeTokenFiles } from "../src/token-file.ts"
+import { writeDurably } from "../../../src/io/files/change-file.ts"
 import { type ErrorCode, QuorateError } from "../../../src/core/base/errors.ts"
 import { nextCheckMs } from "../../../src/session/tokens/follow-token.ts"
 import type { Session } from "../../../src/session/types.ts"
 import { directory } from "../../../test/session/profiles.ts"
 import { isPosix } from "../../../test/helpers/portable.ts"
 
-const contextOf = ({ signal }: AbortController) => ({ signal, profile: directory() })
+// Permissions don't bind root, so a test can't count on making a read-only folder.
+vi.mock(import("../../../src/io/files/change-file.ts"), { spy: true })
+
+const contextOf = ({ signal }: AbortController, profile = directory(), notes: string[] = []) => ({
+  signal,
+  profile,
+  output: { note: (text: string) => void notes.push(text) } as unknown as Output,
+})
 
 test.each<[ErrorCode, boolean]>([
   ["LOGIN_REQUIRED", false],
@@ -113,4 +123,101 @@ test.each([
   ["soon if it has only just expired", -5, 15],
 ])("the token of a token file is checked %s", (_, leftMs, waitMs) => {
   expect(nextCheckMs(leftMs)).toBe(waitMs)
+})
+
+describe("content that quorate didn't write", () => {
+  const KEY = '{"other-provider":"its-api-key"}'
+
+  /** A file with a key, and a function that gives it one token. Null means that the login ended. */
+  function fileWithKey(isInPlace = false) {
+    const [folder, profile] = [directory(), directory()]
+    const path = join(folder, "auth.json")
+    writeFileSync(path, KEY, { mode: 0o644 })
+    const notes: string[] = []
+    const give = async (accessToken: string | null): Promise<unknown> => {
+      const ended = new AbortController()
+      const getToken = async (): Promise<object> => {
+        if (accessToken === null) throw new QuorateError("LOGIN_REQUIRED", "login", "")
+        return { accessToken, expiresAt: 9e15 }
+      }
+      const session = { getToken, subscribe: () => () => {} } as unknown as Session
+      const file = parseTokenFileOption(path, "plain", isInPlace)
+      let reported: unknown
+      await keepTokenFile(session, file, contextOf(ended, profile, notes), (error) => {
+        reported = error
+        ended.abort()
+      })
+      return reported
+    }
+    const copies = (): string[] =>
+      readdirSync(folder)
+        .map((name) => join(folder, name))
+        .filter((one) => one !== path)
+    return { copies, give, notes, path, profile }
+  }
+
+  const read = (path: string): string => readFileSync(path, "utf8")
+
+  function failCopies(code: string): void {
+    vi.mocked(writeDurably).mockImplementationOnce(() => {
+      throw Object.assign(new Error(code), { code })
+    })
+    onTestFinished(() => void vi.mocked(writeDurably).mockReset())
+  }
+
+  test.each([
+    ["replaced", "at-1", false],
+    ["overwritten", "at-1", true],
+    ["removed", null, false],
+    ["emptied", null, true],
+  ])("is copied before the file is %s, and a warning names the copy", async (_, token, inPlace) => {
+    const { copies, give, notes } = fileWithKey(inPlace)
+
+    await give(token)
+
+    const [copy = ""] = copies()
+    expect(copies().map(read)).toEqual([KEY])
+    expect(statSync(copy).mode & 0o077).toBe(isPosix ? 0 : 0o066)
+    expect(notes).toEqual([expect.stringContaining(copy)])
+  })
+
+  test("is the only content that is copied, also by a later run, and `reset` leaves the copies", async () => {
+    const { copies, give, path, profile } = fileWithKey()
+
+    for (const token of ["at-1", "at-2", null, "at-3"]) await give(token)
+    writeFileSync(path, "a second key")
+    await give("at-4")
+    removeTokenFiles(profile)
+
+    expect(copies().map(read).toSorted()).toEqual(["a second key", KEY])
+    expect(existsSync(path)).toBe(false)
+  })
+
+  test("doesn't include a token that was left when a run ended between its note and its write", async () => {
+    const { copies, give, path } = fileWithKey()
+    for (const token of ["at-1", "at-2"]) await give(token)
+    writeFileSync(path, "at-1\n")
+
+    await give("at-3")
+
+    expect(copies().map(read)).toEqual([KEY])
+  })
+
+  test("is replaced with a warning if the folder is read-only", async () => {
+    const { give, notes, path } = fileWithKey(true)
+    failCopies("EROFS")
+
+    expect(await give("at-1")).toBeNull()
+
+    expect([read(path), notes]).toEqual(["at-1\n", [expect.stringContaining("read-only")]])
+  })
+
+  test.each(["at-1", null])("stays if the disk is too full for a copy, with the token %j", async (token) => {
+    const { give, path } = fileWithKey()
+    failCopies("ENOSPC")
+
+    expect(await give(token)).toMatchObject({ message: expect.stringContaining("ENOSPC") })
+
+    expect(read(path)).toBe(KEY)
+  })
 })
