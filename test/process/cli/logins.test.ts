@@ -101,3 +101,15 @@ test("if no login has the given name, the error says how to list the logins", as
       "quorate: no login is named wrk\nhint: `quorate logins` lists your logins; `quorate --account wrk up` creates this one\n",
   })
 })
+
+test("`invite --ssh` refuses an MCP server's login, and names the command that shares it", async () => {
+  const one = await lab()
+  one.environment = { ...stateIn(one.directory).environment, PATH: one.directory }
+  const remote = new LoginFolder(join(stateIn(one.directory).folder, "quorate-mcp/mcp.example-0"))
+  await one.init("--profile", remote.profile("1"))
+  remote.writeRecord({ ...AT_SERVER, issuer: one.server.issuer })
+
+  const { code, stderr } = await one.run("invite", "--ssh", "nas", "--account", AT_SERVER.url)
+
+  expect([code, stderr]).toEqual([2, expect.stringContaining(`mcp invite ${AT_SERVER.url}\n`)])
+})

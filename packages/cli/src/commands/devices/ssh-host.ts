@@ -1,5 +1,5 @@
 /**
- * Brings another machine into the login over SSH: copies quorate there if it has none, and has it
+ * Brings another machine into the login over SSH: copies quorate there if it finds none, and has it
  * join. Uses the user's own `ssh`, with its keys, settings and questions. The ticket goes through
  * stdin, so no log or list of processes shows it.
  */
@@ -15,8 +15,10 @@ import { text } from "node:stream/consumers"
 import { pipeline } from "node:stream/promises"
 
 import { errorCodeOrNull } from "#base/errors"
+import { shellWord } from "#base/typed"
+import { remoteLogins } from "#mcp/folders"
 import { isQuorateExecutable } from "#internal/io/machine/child-program"
-import { loginsDirectory } from "#internal/io/machine/profile"
+import { defaultProfileDirectory, loginsDirectory } from "#internal/io/machine/profile"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { readExecutablePlatform } from "./executable-platform.ts"
@@ -39,8 +41,12 @@ const COPY_PROBLEMS: Readonly<Record<number, string>> = {
 
 const BY_HAND =
   "install quorate there yourself, then run `quorate invite` here and `quorate up` there"
-const NEEDS_PROGRAM =
-  "this quorate needs Node, so it can't be copied. Specify the standalone executable: --program FILE"
+/** A version manager such as nvm often sets the PATH only for interactive shells. */
+const NOT_IN_PATH =
+  "if it is installed there, for example with nvm, add its folder to the PATH at the top of the shell's startup file, such as ~/.bashrc. " +
+  "Otherwise install it there, or specify the standalone executable, which can be copied: --program FILE"
+const NO_SSH =
+  "install OpenSSH, or add it to the PATH. Or run `quorate invite` here and `quorate up` there"
 const OTHER_PROGRAM = "specify an executable for that system: --program FILE"
 /** `ssh` ends with this code when it can't connect. It has printed why. */
 const NO_CONNECTION = 255
@@ -56,6 +62,18 @@ export function witnessCommand(witness: string, url: string): string {
   return `case $(quorate help witness < /dev/null) in *stdin*) ${fromStdin};; esac; ${asArgument}`
 }
 
+/** `up` can't fill the login of an MCP server. It would fill the machine's default login instead. */
+function refuseMcpLogin(profile: string): void {
+  const login = remoteLogins().find((one) => one.profile === profile)
+  if (login === undefined) return
+  const { account, url } = login.asked
+  const named = account === undefined ? "" : ` --account ${shellWord(account)}`
+  throw cliUsageError(
+    "--ssh can't share the login of an MCP server",
+    `run: quorate mcp invite ${shellWord(url)}${named}`,
+  )
+}
+
 export class SshHost {
   /** The destination, as the user has given it. */
   readonly name: string
@@ -68,6 +86,7 @@ export class SshHost {
 
   constructor(context: Context, host: string) {
     if (!/^[^\s-]\S*$/.test(host)) throw cliUsageError("--ssh must be a destination, as for `ssh`")
+    refuseMcpLogin(context.profile)
     this.#context = context
     this.name = host
     this.#directory = mkdtempSync(join(tmpdir(), "quorate-ssh-"))
@@ -82,10 +101,15 @@ export class SshHost {
     const { output } = this.#context
     const { stdout } = await this.#run(LOOK, null)
     const [, there = "", installed = ""] = /^quorate-host\|(.*)\|(.*)$/m.exec(stdout) ?? []
-    if (there === "") throw cliUsageError(`${this.name} has no POSIX shell`, BY_HAND)
+    if (there === "")
+      throw cliUsageError(`${this.name} didn't run a command in a POSIX shell`, BY_HAND)
     if (installed !== "") return output.note(`${this.name} has quorate already (${installed})`)
     const file = program ?? (isQuorateExecutable() ? process.execPath : null)
-    if (file === null) throw cliUsageError(`${this.name} has no quorate`, NEEDS_PROGRAM)
+    if (file === null)
+      throw cliUsageError(
+        `quorate isn't in the PATH that SSH commands get on ${this.name}`,
+        NOT_IN_PATH,
+      )
     const own = readExecutablePlatform(file)
     if (own === null) throw cliUsageError(`--program: ${file} is not a quorate executable`)
     if (own !== there)
@@ -103,6 +127,9 @@ export class SshHost {
 
   /** Has the machine join, and keep running. The login gets the same name there. */
   async join(ticket: string, route: SshRoute | undefined): Promise<void> {
+    const { output, profile } = this.#context
+    if (dirname(profile) !== loginsDirectory() && profile !== defaultProfileDirectory())
+      output.note(`the login in ${profile} has no name, so it becomes the default login there`)
     const command = `${PATH}exec ${this.#quorate()} up -`
     if (await this.#runAndShow(command, ticket, tunnelOptions(route))) return
     const forwarding =
@@ -179,7 +206,7 @@ export class SshHost {
     } catch (error) {
       signal.throwIfAborted()
       if (errorCodeOrNull(error) === "ENOENT")
-        throw cliUsageError("`ssh` is not installed on this machine", BY_HAND)
+        throw cliUsageError("`ssh` isn't in the PATH of this command", NO_SSH)
       throw error
     }
   }
