@@ -28,6 +28,7 @@ import type { ClusterStatus, Session } from "#api/types"
 import { isRestored, otherDevices } from "#internal/core/status/devices"
 import { type RequireConfirmation, runWithConfirmation } from "../../terminal/confirm.ts"
 import type { Context } from "../../context.ts"
+import { cliUsageError } from "../../failure.ts"
 import { linesText } from "../../terminal/text.ts"
 import { meetingText, possibleMeetingText } from "../repair/leave.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
@@ -55,6 +56,7 @@ export async function reset(
 ): Promise<void> {
   const { output, profile } = context
   requireProfile(profile)
+  refuseOtherFolder(profile)
   if ((await hasPrimary(profile)) && !hasLastingMember(profile) && !hasCommitter(profile))
     throw retryableError(
       "HOST_BUSY",
@@ -72,6 +74,18 @@ export async function reset(
     { reset: true, ...ended },
     "This device has forgotten the login. To set it up again: quorate up",
   )
+}
+
+/**
+ * A mistyped `--profile` may name a folder that has its own `key` or `gateway`. A profile has its
+ * lock from the start of `init` until the end of `reset`.
+ */
+function refuseOtherFolder(path: string): void {
+  const directory = openProfileDirectory(path)
+  if ([directory.stateDb, directory.hostLock].some((file) => existsSync(file))) return
+  const names = readdirSync(directory.path)
+  if (names.some((name) => PARTS.some((part) => isPartOrCopy(part, name))))
+    throw cliUsageError(`${path} isn't a profile; nothing was deleted`, "see: quorate logins")
 }
 
 interface EndedLogin {
