@@ -22,6 +22,11 @@ export async function catchUp(session: Session): Promise<void> {
   await (session as Partial<SessionHandover>).catchUp?.()
 }
 
+/** See {@link SessionHandover.confirmState}. */
+export async function confirmState(session: Session): Promise<boolean> {
+  return handoverOf(session).confirmState()
+}
+
 /** See {@link SessionHandover.removeStolen}. */
 export async function removeStolenMember(
   session: Session,

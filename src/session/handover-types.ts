@@ -17,6 +17,12 @@ export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => P
 export interface SessionHandover {
   /** See `Administration.catchUp`. */
   catchUp(): Promise<void>
+  /**
+   * Waits until the status includes everything that was committed before the call.
+   *
+   * @returns false if no quorum responds.
+   */
+  confirmState(): Promise<boolean>
   loginFacts(): LoginFacts
   /**
    * `removeMember` with `compromised`.

@@ -448,6 +448,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     await this.#parts.coordinator.catchUp()
   }
 
+  confirmState(): Promise<boolean> {
+    return confirmState(this.#parts.coordinator, this.#closing.signal)
+  }
+
   removeStolen(
     id: string,
     keep: readonly string[],

@@ -7,7 +7,8 @@ import { statSync } from "node:fs"
 import { basename, dirname } from "node:path"
 
 import { openForCommand, readSavedState } from "#admin/session"
-import { tryOrNull, loginError } from "#base/errors"
+import { isQuorateError, tryOrNull, loginError, withErrorMessage } from "#base/errors"
+import { programLoginHint } from "#gateway/hints"
 import {
   loginsDirectory,
   openProfileDirectory,
@@ -111,9 +112,18 @@ export async function withSessionUntilDone<T>(
   }
   try {
     return await work(session)
+  } catch (error) {
+    throw store === undefined ? withProgramLogin(error, profile) : error
   } finally {
     await closeAfterPendingRefresh(session, output)
   }
+}
+
+/** A login that came from an adopted program is renewed with that program. */
+function withProgramLogin(error: unknown, profile: string): unknown {
+  if (!isQuorateError(error) || error.hint !== "call `login()`") return error
+  const hint = programLoginHint(profile)
+  return hint === null ? error : withErrorMessage(error, error.message, hint)
 }
 
 /**

@@ -7,12 +7,13 @@ import {
   programIgnoringRotation,
   findMismatchedService,
   programsWithOldLibrary,
-  whereToSetTokenUrl,
+  initOptionsFor,
+  programWithFixedTokenUrl,
+  tokenUrlSetting,
 } from "../src/commands/gateway/known-programs.ts"
 import { loginInFileAt, remotesIn } from "../../gateway/src/program-file.ts"
 
 const GOOGLE = "https://oauth2.googleapis.com/token"
-const GATEWAY = "http://127.0.0.1:7867/oauth/token"
 
 function isRefused(file: object): boolean {
   const text = JSON.stringify({ refresh_token: "1//secret", ...file })
@@ -82,8 +83,45 @@ test("the user is told where a program has its token URL if its file doesn't nam
   const mutt = { registration: "google", authflow: "localhostauthcode", refresh_token: "r" }
   const text = JSON.stringify({ ...mutt, access_token: "a", access_token_expiration: "" })
 
-  expect(whereToSetTokenUrl(text, GATEWAY)).toContain(
-    `\`token_endpoint\` in mutt_oauth2.py to ${GATEWAY}`,
+  const setting = (file: string, at: string): string =>
+    tokenUrlSetting(file, loginInFileAt(file, at, null)!)
+
+  expect(setting(text, "/refresh_token")).toBe("`token_endpoint` in mutt_oauth2.py")
+  expect(setting(CODEX, "/tokens/refresh_token")).toContain("CODEX_REFRESH_TOKEN_URL_OVERRIDE")
+  expect(setting('{"tokens":{"refresh_token":"r"}}', "/tokens/refresh_token")).toBe(
+    "the program's token URL",
   )
-  expect(whereToSetTokenUrl('{"refresh_token":"r"}', GATEWAY)).toContain(`token URL to ${GATEWAY}`)
+})
+
+const CLAIMS = Buffer.from('{"client_id":"app_1"}').toString("base64url")
+const CODEX = JSON.stringify({
+  OPENAI_API_KEY: null,
+  tokens: { access_token: `e30.${CLAIMS}.s`, refresh_token: "r" },
+})
+
+test("only the entry of opencode that is known to have a fixed token URL counts as such", () => {
+  const entry = { type: "oauth", refresh: "r" }
+  const text = JSON.stringify({ openai: entry, plugin: entry })
+  const program = (at: string): string | null =>
+    programWithFixedTokenUrl(text, loginInFileAt(text, at, null)!)
+
+  expect([program("/openai/refresh"), program("/plugin/refresh")]).toEqual(["opencode", null])
+})
+
+test("the options of `init` name the server and the client of a known program", () => {
+  const rclone = (more: string): string => {
+    const text = `[files]\ntype = box\nclient_id = mine\n${more}token = {"refresh_token":"r"}\n`
+    return initOptionsFor("rclone.conf", text, remotesIn(text)[0]!)
+  }
+  const codex = loginInFileAt(CODEX, "/tokens/refresh_token", null)!
+
+  expect(rclone("client_secret = s\n")).toBe(
+    "--issuer https://account.box.com --client-id mine --client-secret-file rclone.conf",
+  )
+  expect(rclone("token_url = https://login.example/oauth/token\n")).toBe(
+    "--token-endpoint https://login.example/oauth/token --client-id mine",
+  )
+  expect(initOptionsFor("auth.json", CODEX, codex)).toBe(
+    "--issuer https://auth.openai.com --client-id app_1",
+  )
 })

@@ -8,7 +8,8 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { syncProgramsOnNewLogin, expireTokensOnce } from "../src/programs-after-login.ts"
 import type { Output } from "../src/terminal/output.ts"
-import { clientForFile, writeNote } from "../../gateway/src/adopted.ts"
+import { clientForFile } from "../../gateway/src/adopted.ts"
+import { writeNote } from "../../gateway/src/program-notes.ts"
 import { placeholderFor } from "../../gateway/src/clients.ts"
 import { directory, loggedIn, login, server } from "../../../test/session/profiles.ts"
 
@@ -76,4 +77,18 @@ test("a running process completes the adoption of a login that a killed command 
 
   await vi.waitFor(() => expect(session.status()).toMatchObject({ epoch: epoch + 1 }))
   expect(await session.getToken({ mode: "force" })).toMatchObject({ source: "refresh" })
+})
+
+test("a new login leaves the expiry time of another login in the same file alone", async () => {
+  const { file, placeholder, profile } = await adopted()
+  const entry = (token: string, year: number) => ({
+    refresh_token: token,
+    expiry: `${year}-01-01T00:00:00Z`,
+  })
+  const other = entry("quorate-refresh-of-another-login", 2999)
+  writeFileSync(file, JSON.stringify({ ours: entry(placeholder, 2999), other }))
+
+  await expireTokensOnce(profile, 2)
+
+  expect(JSON.parse(readFileSync(file, "utf8"))).toEqual({ ours: entry(placeholder, 2000), other })
 })

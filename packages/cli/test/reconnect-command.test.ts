@@ -16,12 +16,19 @@ test.runIf(hasShell).each(["my box", `it's "mine"`, "$HOME`echo x`", "a\nb", "a;
   "the remote %j reaches rclone as one argument",
   (remote) => {
     expect(argumentsOf(reconnectCommand(remote))).toEqual([`${remote}:`])
-    expect(argumentsOf(reconnectCommand(remote, "https://as.example/it's?a=$b&c"))).toEqual([
-      `${remote},token_url='https://as.example/it''s?a=$b&c':`,
-    ])
+    expect(
+      argumentsOf(reconnectCommand(remote, { tokenUrl: "https://as.example/it's?a=$b&c" })),
+    ).toEqual([`${remote},token_url='https://as.example/it''s?a=$b&c':`])
   },
 )
 
 test.runIf(hasShell)("a remote with a leading dash is not taken for an option", () => {
   expect(argumentsOf(reconnectCommand("-v"))).toEqual(["--", "-v:"])
+})
+
+test.runIf(hasShell)("a file that rclone doesn't read by default is named", () => {
+  const file = "/srv/my jobs.conf"
+
+  expect(argumentsOf(reconnectCommand("box", { file }))).toEqual(["box:", "--config", file])
+  expect(argumentsOf(reconnectCommand("-v", { file }))).toEqual(["--config", file, "--", "-v:"])
 })

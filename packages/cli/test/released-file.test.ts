@@ -73,3 +73,24 @@ test("a program that has logged in by itself gets its former token URL back", ()
     GATEWAY,
   ])
 })
+
+test("a token URL that the user has set back stays, although its path is that of the gateway", () => {
+  const file = join(directory(), "rclone.conf")
+  const text = `[a]\ntoken = {"refresh_token":"own"}\ntoken_url = https://gitlab.example/oauth/token\n`
+  writeFileSync(file, text)
+
+  expect(planTokenUrlRestore(file, { "/a/token_url": GATEWAY }).after).toBe(text)
+  expect(planTokenUrlRestore(file).after).toBe(text)
+})
+
+test("of two logins in one flat file, only the released one gets its token URL back", () => {
+  const file = join(directory(), ".env")
+  const textOf = (token: string, url: string): string =>
+    `A_REFRESH_TOKEN=${token}\nA_URL=${url}\nB_REFRESH_TOKEN=${OTHER}\nB_URL=${GATEWAY}\n`
+  writeFileSync(file, textOf(OURS, GATEWAY))
+  const login = { at: "/A_REFRESH_TOKEN", noted: { "/A_URL": GATEWAY }, placeholder: OURS }
+
+  const { after } = planLoginRelease(file, login, "login", false)
+
+  expect(after).toBe(textOf("login", "https://auth.example/token"))
+})

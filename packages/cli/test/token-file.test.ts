@@ -212,12 +212,15 @@ describe("content that quorate didn't write", () => {
     expect([read(path), notes]).toEqual(["at-1\n", [expect.stringContaining("read-only")]])
   })
 
-  test.each(["at-1", null])("stays if the disk is too full for a copy, with the token %j", async (token) => {
-    const { give, path } = fileWithKey()
-    failCopies("ENOSPC")
+  test.each(["at-1", null])(
+    "stays if the disk is too full for a copy, with the token %j",
+    async (token) => {
+      const { give, path } = fileWithKey()
+      failCopies("ENOSPC")
 
-    expect(await give(token)).toMatchObject({ message: expect.stringContaining("ENOSPC") })
+      expect(await give(token)).toMatchObject({ message: expect.stringContaining("ENOSPC") })
 
-    expect(read(path)).toBe(KEY)
-  })
+      expect(read(path)).toBe(KEY)
+    },
+  )
 })

@@ -22,20 +22,27 @@ const PORTS_MAX = 16
 const RETRIES = 10
 const RETRY_MS = 200
 /** JSON may have a backslash before each slash. */
-const ADDRESS = /(https?):\\?\/\\?\/([\w.:[\]-]+)\\?\/oauth\\?\/token/g
+const ADDRESS = /(https?):\\?\/\\?\/([\w.:[\]-]+)\\?\/oauth\\?\/token(\?before=)?/g
 const OWN_HOSTS: ReadonlySet<string> = new Set(["127.0.0.1", "localhost"])
 
-/** Returns the addresses of gateways that these files name. */
+/**
+ * Returns the addresses of gateways that these files name, for programs whose note doesn't say.
+ * Many authorization servers have the same path, so only a URL that `adopt` has marked, or one on
+ * this machine, counts.
+ */
 export function gatewayUrlsInFiles(files: readonly string[]): readonly string[] {
   const texts = files.map((file) => tryOrNull(() => readWithin(file, FILE_BYTES_MAX)))
   const found = texts.flatMap((text) => [...(text?.toString("utf8") ?? "").matchAll(ADDRESS)])
-  const addresses = found.map(([, scheme, host]) => URL.parse(`${scheme}://${host}`)?.origin)
-  return [...new Set(addresses.filter((address) => address !== undefined))]
+  const addresses = found.flatMap(([, scheme, host, mark]) => {
+    const url = URL.parse(`${scheme}://${host}`)
+    return url !== null && (mark !== undefined || OWN_HOSTS.has(url.hostname)) ? [url.origin] : []
+  })
+  return [...new Set(addresses)]
 }
 
-/** Returns the ports of this machine among the gateways that these files name. */
-export function localGatewayPortsInFiles(files: readonly string[]): readonly number[] {
-  return gatewayUrlsInFiles(files)
+/** Returns the ports of this machine among these addresses of gateways. */
+export function localGatewayPorts(addresses: readonly string[]): readonly number[] {
+  return [...new Set(addresses)]
     .map((address) => new URL(address))
     .filter(({ hostname, protocol }) => protocol === "http:" && OWN_HOSTS.has(hostname))
     .map(({ port }) => Number(port))

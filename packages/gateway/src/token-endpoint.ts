@@ -17,8 +17,10 @@ import type { Token } from "#api/types"
 import type { Permit } from "./access.ts"
 import type { AccountService } from "./accounts.ts"
 import { finishInterruptedMoves } from "./adopted.ts"
+import { isSharedClient } from "./clients.ts"
 import { rewriteHintForCli } from "./command-words.ts"
 import type { OAuthForm } from "./oauth-form.ts"
+import { noteRequest } from "./program-notes.ts"
 import { requestsNarrowerScope, targetForRequest } from "./requested-target.ts"
 import { cliPrefixForProfile } from "./user-logins.ts"
 
@@ -42,6 +44,9 @@ const SEEN_MS = 60_000
  * it again.
  */
 export const PLACEHOLDER_EXPIRY_FIELDS = { refresh_token_expires_in: 15_552_000 } as const
+
+const LOG_IN = "run `quorate login`"
+const SEE_STATUS = "`quorate status` says how to log in again"
 
 export interface OAuthAnswer {
   readonly status: number
@@ -83,8 +88,8 @@ export const LOGIN_HAS_MOVED: OAuthAnswer = unavailable(
 export const LOGIN_UNSUPPORTED_RESPONSE: OAuthAnswer = oauthErrorResponse(
   400,
   "unsupported_grant_type",
-  "this program uses quorate's login. Run `quorate login` to log in again, or " +
-    "`quorate release FILE` to let the program log in by itself again",
+  "this program uses quorate's login. If that has ended, `quorate status` says how to log in " +
+    "again. `quorate release FILE` gives the program a login of its own",
 )
 
 /**
@@ -127,8 +132,10 @@ export class TokenEndpoint {
       // continues in the background, and the next request finds it done.
       const service = await raceWithAbort(entering, late)
       const { clientFiles, session } = service
-      if (clientFiles !== null)
+      if (clientFiles !== null) {
+        noteRequest(clientFiles, permit.client)
         await raceWithAbort(finishInterruptedMoves(clientFiles, session, placeholder), late)
+      }
       if (form["grant_type"] !== "refresh_token")
         return oauthErrorResponse(
           400,
@@ -143,7 +150,9 @@ export class TokenEndpoint {
       if (error.kind === "login") {
         // The program may have got the login back while it waited.
         if (!permit.holds) return LOGIN_HAS_MOVED
-        const hint = rewriteHintForCli(error.hint ?? "run `quorate login`")
+        const usual = rewriteHintForCli(error.hint ?? LOG_IN)
+        // The way to log in may name files, and the program may run on another machine.
+        const hint = usual === LOG_IN && isSharedClient(permit.client) ? SEE_STATUS : usual
         const named = hint.replaceAll("`quorate ", `\`${cliPrefixForProfile(permit.account)} `)
         return oauthErrorResponse(400, "invalid_grant", `${error.message}: ${named}`)
       }

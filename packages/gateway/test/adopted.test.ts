@@ -10,9 +10,9 @@ import {
   clientForFile,
   expireProgramTokens,
   finishInterruptedMoves,
-  writeNote,
 } from "../src/adopted.ts"
-import { readOrCreateClientSecret } from "../src/clients.ts"
+import { writeNote } from "../src/program-notes.ts"
+import { placeholderFor, readOrCreateClientSecret } from "../src/clients.ts"
 import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { directory, open, server } from "../../../test/session/profiles.ts"
 
@@ -82,14 +82,14 @@ test("after a new login, adopted programs treat their access token as expired", 
   const { gatewayClients } = profile
   const file = join(directory(), "rclone.conf")
   const client = clientForFile(file)
-  writeFileSync(file, settings(PLACEHOLDER))
-  readOrCreateClientSecret(gatewayClients, client)
+  const text = settings(placeholderFor(gatewayClients, client))
+  writeFileSync(file, text)
   readOrCreateClientSecret(gatewayClients, "adopted.by-0.3.0.12345678")
   writeNote(gatewayClients, client, { file })
 
   await expireProgramTokens(profile)
 
-  expect(readFileSync(file, "utf8")).toBe(settings(PLACEHOLDER).replace("2030", "2000"))
+  expect(readFileSync(file, "utf8")).toBe(text.replace("2030-", "2000-"))
   expect(adoptedPrograms(profile)).toEqual([
     { client: "adopted.by-0.3.0.12345678", file: null },
     { client, file },

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { followGateway } from "../src/gateway-proof.ts"
-import { gatewayUrlsInFiles, localGatewayPortsInFiles } from "../src/other-ports.ts"
+import { gatewayUrlsInFiles, localGatewayPorts } from "../src/other-ports.ts"
 import { freePort } from "../../../cluster/free-port.ts"
 import { directory } from "../../../test/session/profiles.ts"
 import { served } from "./gateways.ts"
@@ -33,7 +33,8 @@ token_url = http://gateway.example:7903/oauth/token
 
   const files = [plain, join(folder, "gone"), json]
 
-  expect(localGatewayPortsInFiles(files)).toEqual([7900, 7901, 7904])
+  expect(localGatewayPorts(gatewayUrlsInFiles(files))).toEqual([7900, 7901, 7904])
+  expect(gatewayUrlsInFiles(files)).not.toContain("http://gateway.example:7903")
   expect(gatewayUrlsInFiles([json])).toEqual(["http://127.0.0.1:7904"])
 })
 

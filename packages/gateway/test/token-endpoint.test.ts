@@ -269,7 +269,7 @@ test("a program that wants to log in by itself is told which commands do that", 
     400,
     {
       error: "unsupported_grant_type",
-      error_description: expect.stringMatching(/`quorate login`.*`quorate release FILE`/),
+      error_description: expect.stringMatching(/`quorate status`.*`quorate release FILE`/),
     },
   ])
 })

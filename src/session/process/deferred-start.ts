@@ -17,6 +17,7 @@ const IS_DELAYED: Readonly<Record<keyof WholeSession, boolean>> = {
   becomeWitness: true,
   catchUp: true,
   close: false,
+  confirmState: true,
   dropRefusedLogin: true,
   ensureLogin: true,
   exportLogin: true,

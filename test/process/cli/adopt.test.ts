@@ -15,7 +15,8 @@ import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { clientForFile, writeNote } from "../../../packages/gateway/src/adopted.ts"
+import { clientForFile } from "../../../packages/gateway/src/adopted.ts"
+import { writeNote } from "../../../packages/gateway/src/program-notes.ts"
 import { placeholderFor } from "../../../packages/gateway/src/clients.ts"
 import { remotesIn } from "../../../packages/gateway/src/program-file.ts"
 import { adoptingLab, refreshLikeRclone } from "./adopting.ts"

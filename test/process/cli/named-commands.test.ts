@@ -1,5 +1,7 @@
 // Runs the commands that messages name, in the state in which they are named.
 
+import { readFileSync } from "node:fs"
+
 import { expect, test } from "vitest"
 
 import { type Lab, lab } from "./quorate.ts"
@@ -33,7 +35,10 @@ test("`init` with an issuer alone names the whole command, and the only device l
   const reset = await runNamed(one, left.stderr, { reset: "reset" })
 
   expect(half).toMatchObject({ code: 2, stderr: expect.stringContaining(`--issuer ${issuer} `) })
-  expect(whole).toMatchObject({ code: 0, stdout: "Set up. Next: quorate login\n" })
+  expect(whole).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^Set up[^]*: quorate login\n$/),
+  })
   expect(left.stderr).toContain("run `quorate reset`")
   expect(reset.stderr).toContain("--yes is needed")
 })
@@ -79,4 +84,32 @@ test("a proxy that is away is named, and not the server's metadata", async () =>
   const { stderr } = await one.run("login", "--device")
 
   expect(stderr).toMatch(/cannot be reached \(PROXY_UNREACHABLE\)\nhint: Check HTTPS_PROXY/)
+})
+
+test.runIf(process.platform !== "win32")(
+  "`invite --ssh` says that a program isn't in the PATH, and not that it isn't installed",
+  async () => {
+    const one = await lab()
+    await one.loggedIn()
+    one.hasOwnProcesses = true
+    one.environment = { PATH: one.directory }
+
+    const withoutSsh = await one.run("invite", "--ssh", "nas")
+    // What the other machine prints if its shell doesn't find quorate.
+    one.file("ssh", '#!/bin/sh\necho "quorate-host|Linux x86_64|"\n', 0o700)
+    const withoutQuorate = await one.run("invite", "--ssh", "nas", "--json")
+
+    expect(withoutSsh.stderr).toContain("`ssh` isn't in the PATH")
+    expect(withoutQuorate.stdout).toMatch(/isn't in the PATH that SSH commands get on nas.*nvm/)
+  },
+)
+
+test("`reset` deletes nothing in a folder that isn't a profile", async () => {
+  const one = await lab()
+  const key = one.file("key", "the user's own")
+
+  const { code, stderr } = await one.run("reset", "--yes", "--profile", one.directory)
+
+  expect([code, stderr]).toEqual([2, expect.stringContaining("isn't a profile")])
+  expect(readFileSync(key, "utf8")).toBe("the user's own")
 })

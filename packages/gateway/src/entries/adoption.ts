@@ -16,6 +16,7 @@ export {
   editsTo,
   expiryEdits,
   formerUrl,
+  isMarkedGatewayUrl,
   loginInFileAt,
   ownTokenUrl,
   problemOfToken,

@@ -9,6 +9,7 @@ export {
   listClientsWithSecret,
   placeholderFor,
   readOrCreateClientSecret,
+  removeClient,
   revokeClient,
 } from "../clients.ts"
 export { KeyedClients, keyedSecret } from "../keyed-clients.ts"

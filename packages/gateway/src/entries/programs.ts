@@ -5,16 +5,26 @@ export {
   clientForFile,
   expireProgramTokens,
   finishMovesInBackground,
+  gatewaysOfProgram,
   publishPlaceholders,
-  readLoginReleaseNote,
   removeProgram,
-  writeLoginReleaseNote,
-  writeNote,
 } from "../adopted.ts"
 export { followGateway } from "../gateway-proof.ts"
 export type { GatewayIdentity } from "../gateway-proof.ts"
 export { hasMoves } from "../moves/records.ts"
-export { gatewayUrlsInFiles, localGatewayPortsInFiles } from "../other-ports.ts"
+export { readProgramFile } from "../moves/files.ts"
+export { localGatewayPorts } from "../other-ports.ts"
+export {
+  adoptCommand,
+  awaitFirstRequest,
+  hasNeverAsked,
+  programNotes,
+  readLoginReleaseNote,
+  readNote,
+  writeLoginReleaseNote,
+  writeNote,
+} from "../program-notes.ts"
+export type { Adoption, ProgramNote } from "../program-notes.ts"
 export {
   currentAddress,
   devicesWithOldPlaceholders,

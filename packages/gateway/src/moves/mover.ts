@@ -375,7 +375,7 @@ function loginRefused(file: string, cause: unknown): QuorateError {
   const message = `the server rejected the login in ${file}: ${why}`
   return new QuorateError("LOGIN_REQUIRED", "login", message, {
     cause,
-    hint: "the file is as it was; run `quorate login`, then try again",
+    hint: "the file is as it was. Log in with the program again, then repeat this command",
   })
 }
 

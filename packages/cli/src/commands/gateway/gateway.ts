@@ -20,8 +20,9 @@ import {
   currentAddress,
   followGateway,
   gatewayIdentityKey,
+  gatewaysOfProgram,
   identifyGateway,
-  localGatewayPortsInFiles,
+  localGatewayPorts,
 } from "#gateway/programs"
 import {
   type Gateway,
@@ -133,8 +134,8 @@ export async function listenForPrograms(
   tell: Tell,
 ): Promise<Gateway> {
   const { host: listen } = new URL(url)
-  const files = userLogins().flatMap((login) => adoptedPrograms(profileDirectory(login)))
-  const otherPorts = localGatewayPortsInFiles(files.flatMap(({ file }) => file ?? []))
+  const programs = userLogins().flatMap((login) => adoptedPrograms(profileDirectory(login)))
+  const otherPorts = localGatewayPorts(programs.flatMap(gatewaysOfProgram))
   const options = { ...checkedOptions({ listen }), ...userGatewayOptions(profile), otherPorts }
   return listening(session, options, tell)
 }

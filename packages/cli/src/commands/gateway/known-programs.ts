@@ -3,8 +3,10 @@
  * the program reads its token URL from the file, and whether it saves a new refresh token.
  */
 
-import type { JsonObject } from "#oauth/json"
-import { documentOf, type FileLogin, ownTokenUrl } from "#gateway/adoption"
+import { shellWord } from "#base/typed"
+import { asObjectOrEmpty, type JsonObject, parseJson } from "#oauth/json"
+import { documentOf, type FileLogin, ownTokenUrl, textAt } from "#gateway/adoption"
+import { reconnectCommand } from "./reconnect-command.ts"
 
 const GOOGLE = /^https:\/\/(?:[\w-]+\.)*google(?:apis)?\.com\//
 
@@ -17,6 +19,11 @@ export function ignoresTokenUrl(text: string, { urlAt }: FileLogin): boolean {
   const { client_id: client, token_uri: url } = root
   const isOfGoogle = typeof client === "string" && !isOfOldLibrary(root)
   return isOfGoogle && typeof url === "string" && GOOGLE.test(url) && urlAt === "/token_uri"
+}
+
+/** Returns the name of the program if it has no setting for the token URL of this entry. */
+export function programWithFixedTokenUrl(text: string, { at }: FileLogin): string | null {
+  return at === "/openai/refresh" && textAt(text, "/openai/type") === "oauth" ? "opencode" : null
 }
 
 /** The file was written by oauth2client, which does read the URL from its file. */
@@ -35,12 +42,24 @@ export function programsWithOldLibrary(text: string): string {
 interface Service {
   readonly name: string
   readonly at: RegExp
+  readonly issuer: string
 }
 
-const AT_GOOGLE: Service = { name: "Google", at: GOOGLE }
+const AT_GOOGLE: Service = { name: "Google", at: GOOGLE, issuer: "https://accounts.google.com" }
 const AT_MICROSOFT: Service = {
   name: "Microsoft",
   at: /^https:\/\/(?:[\w-]+\.)*(?:microsoftonline\.(?:com|us|cn)|windows\.net|live\.com)\//,
+  issuer: "https://login.microsoftonline.com/common/v2.0",
+}
+const AT_BOX: Service = {
+  name: "Box",
+  at: /^https:\/\/(?:[\w-]+\.)*box\.com\//,
+  issuer: "https://account.box.com",
+}
+const AT_DROPBOX: Service = {
+  name: "Dropbox",
+  at: /^https:\/\/(?:[\w-]+\.)*dropbox(?:api)?\.com\//,
+  issuer: "https://www.dropbox.com",
 }
 
 /** The services that `registration` names in a file of `mutt_oauth2.py`. */
@@ -54,9 +73,14 @@ const RCLONE: ReadonlyMap<unknown, Service> = new Map([
   ["google cloud storage", AT_GOOGLE],
   ["google photos", AT_GOOGLE],
   ["onedrive", AT_MICROSOFT],
-  ["box", { name: "Box", at: /^https:\/\/(?:[\w-]+\.)*box\.com\// }],
-  ["dropbox", { name: "Dropbox", at: /^https:\/\/(?:[\w-]+\.)*dropbox(?:api)?\.com\// }],
+  ["box", AT_BOX],
+  ["dropbox", AT_DROPBOX],
 ])
+
+function serviceOf(text: string, { type }: FileLogin): Service | undefined {
+  const { root } = documentOf(text)
+  return isOfMutt(root) ? MUTT.get(root["registration"]) : RCLONE.get(type)
+}
 
 /**
  * Returns the service of the program's login if `server` belongs to another one. Only for a file
@@ -70,8 +94,7 @@ export function findMismatchedService(
   server: string,
 ): string | null {
   if (ownTokenUrl(login) !== null) return null
-  const { root } = documentOf(text)
-  const service = isOfMutt(root) ? MUTT.get(root["registration"]) : RCLONE.get(login.type)
+  const service = serviceOf(text, login)
   return service === undefined || service.at.test(`${server}/`) ? null : service.name
 }
 
@@ -86,12 +109,42 @@ export function programIgnoringRotation({ at }: FileLogin): string | null {
 const isOfMutt = (root: JsonObject): boolean =>
   "access_token_expiration" in root && ("authflow" in root || "registration" in root)
 
-/**
- * Says what the user has to change in the program itself, because its file doesn't name the token
- * URL.
- */
-export function whereToSetTokenUrl(text: string, gateway: string): string {
-  return isOfMutt(documentOf(text).root)
-    ? `Now set \`token_endpoint\` in mutt_oauth2.py to ${gateway}. Until then the script gets no new token.`
-    : `Now set the program's token URL to ${gateway}. Until then the program gets no new token.`
+function isOfCodex(text: string, { at }: FileLogin): boolean {
+  const { root } = documentOf(text)
+  return at === "/tokens/refresh_token" && ("OPENAI_API_KEY" in root || "auth_mode" in root)
+}
+
+/** Returns the program's client ID. Empty if it is built in, and null if it isn't known. */
+export function clientOfProgram(text: string, login: FileLogin): string | null {
+  if (!isOfCodex(text, login)) return login.clientId
+  // A JWT access token names its client (RFC 9068 §2.2).
+  const [, claims = ""] = textAt(text, "/tokens/access_token")?.split(".") ?? []
+  const id = asObjectOrEmpty(parseJson(Buffer.from(claims, "base64url").toString()))["client_id"]
+  return typeof id === "string" ? id : null
+}
+
+/** Returns the options of `init` for the program's login. Capitals stand for what isn't known. */
+export function initOptionsFor(file: string, text: string, login: FileLogin): string {
+  const own = ownTokenUrl(login)
+  const issuer = isOfCodex(text, login) ? "https://auth.openai.com" : serviceOf(text, login)?.issuer
+  const server = own === null ? ["--issuer", issuer ?? "URL"] : ["--token-endpoint", own]
+  const secret = login.hasSecret ? ["--client-secret-file", file] : []
+  const words = [...server, "--client-id", clientOfProgram(text, login) || "ID", ...secret]
+  return words.map(shellWord).join(" ")
+}
+
+/** Returns the command that logs the program in at its own server, if it is known. */
+export function loginCommandOf(file: string, text: string, login: FileLogin): string | undefined {
+  if (isOfCodex(text, login)) return "codex login"
+  if (login.type === undefined) return undefined
+  // The file names the gateway, which can't finish a login. So the command has the real URL.
+  return reconnectCommand(login.name.slice(1, -1), { file, tokenUrl: ownTokenUrl(login) ?? "" })
+}
+
+/** Names the setting that the user has to change, if `adopt` doesn't write the token URL. */
+export function tokenUrlSetting(text: string, login: FileLogin): string {
+  if (isOfCodex(text, login)) return "the environment variable CODEX_REFRESH_TOKEN_URL_OVERRIDE"
+  if (isOfMutt(documentOf(text).root)) return "`token_endpoint` in mutt_oauth2.py"
+  if (programIgnoringRotation(login) === "offlineimap") return "`oauth2_request_url`"
+  return "the program's token URL"
 }

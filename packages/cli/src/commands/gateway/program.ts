@@ -5,14 +5,14 @@
 
 import { realpathSync } from "node:fs"
 
-import { errorCodeOrNull, isQuorateError, loginError, retryableError } from "#base/errors"
+import { errorCodeOrNull, isQuorateError, retryableError } from "#base/errors"
 import type { ProviderSettings } from "#oauth/types"
 import { type FileLogin, Mover, readProgramFile } from "#gateway/adoption"
 import { hasMoves } from "#gateway/programs"
 import { resolveUserPath, openProfileDirectory } from "#internal/io/machine/profile"
 import { discover } from "#internal/io/oauth/metadata"
 import { inspectProfile } from "#plugin/inspect"
-import { openKey } from "#admin/settings"
+import { hasRecord, openKey } from "#admin/settings"
 import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
@@ -27,15 +27,9 @@ import {
 /**
  * Returns the real path of the program's file, with links resolved.
  *
- * @throws QuorateError `USAGE` if the file can't be read; `NOT_INITIALIZED`.
+ * @throws QuorateError `USAGE` if the file can't be read.
  */
-export function programFile({ profile }: Context, command: string, named: string): string {
-  if (!isProfile(profile))
-    throw loginError(
-      "NOT_INITIALIZED",
-      `${profile} holds no login yet`,
-      "set it up for the server and the client of the program: quorate init",
-    )
+export function programFile(command: string, named: string): string {
   try {
     const path = realpathSync(resolveUserPath(named))
     readProgramFile(path)
@@ -48,6 +42,11 @@ export function programFile({ profile }: Context, command: string, named: string
       "specify the program's own file",
     )
   }
+}
+
+/** True if `init` or a join has set the profile up. */
+export function isSetUp(profile: string): boolean {
+  return isProfile(profile) && hasRecord(openProfileDirectory(profile))
 }
 
 /** How long another command may take to finish its move, in ms. */

@@ -1,0 +1,19 @@
+/** Says how to log in where `quorate login` alone doesn't work. */
+
+import { programLoginHint } from "#gateway/hints"
+import { readProfileSettings } from "./terminal/reach.ts"
+
+const IMPORT =
+  "import a login, because no login page is set: `quorate adopt FILE` for a program's file, or `quorate login --import FILE` for a token response"
+
+/** Returns null if `quorate login` is the way. */
+export async function logInHint(profile: string): Promise<string | null> {
+  return programLoginHint(profile) ?? ((await hasNoLoginPage(profile)) ? IMPORT : null)
+}
+
+/** True if the profile was set up with a token endpoint alone. */
+export async function hasNoLoginPage(profile: string): Promise<boolean> {
+  const record = await readProfileSettings(profile)
+  const { endpoints, settings } = record?.applications?.at(-1) ?? record?.provider ?? {}
+  return settings?.issuer === null && (endpoints?.authorization ?? endpoints?.device) === undefined
+}
