@@ -165,6 +165,11 @@ export class Device {
     for (const profile of this.#profiles) profile.sleep()
   }
 
+  pause(): void {
+    for (const clock of this.#clocks) clock.pause()
+    for (const profile of this.#profiles) profile.pause()
+  }
+
   wake(): void {
     for (const clock of this.#clocks) clock.wake()
     for (const profile of this.#profiles) profile.wake()
@@ -183,6 +188,7 @@ export class Device {
       ...clock,
       wallOffsetMs: WORLD_EPOCH_MS + (clock?.skewMs ?? 0),
       bootedAtMs: this.#bootedAtMs,
+      pausedMs: this.member.pausedMs,
       detectsBusyLoop: true,
     })
   }

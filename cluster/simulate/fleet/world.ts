@@ -251,6 +251,15 @@ export class FleetProcess {
     login.start().catch(() => {})
   }
 
+  /** Pauses the process's virtual machine while it is idle. Only its wall clock counts the time. */
+  async pauseFor(ms: number): Promise<void> {
+    this.#clock?.pause()
+    this.reaches = false
+    await this.#world.runFor(ms)
+    this.reaches = true
+    this.#clock?.wake()
+  }
+
   /** The application dies at once. Without a spool its refresh workers die too. */
   crash(): void {
     if (this.#life === null) return

@@ -164,6 +164,12 @@ export interface MemberClockOptions {
    */
   readonly bootedAtMs?: number | undefined
   /**
+   * How long the machine was paused since it booted, in ms. Its uptime lacks that time.
+   *
+   * @defaultValue 0
+   */
+  readonly pausedMs?: number | undefined
+  /**
    * True if the scheduler should throw when this clock's timers fire in a busy loop.
    *
    * @defaultValue false
@@ -196,6 +202,11 @@ export interface MemberClock extends Clock {
   /** Puts the machine to sleep. No timer fires until {@link MemberClock.wake}. */
   sleep(): void
   /**
+   * Pauses a virtual machine. That is a sleep in which the uptime and the monotonic clock stand
+   * still. The wall clock is corrected at {@link MemberClock.wake}.
+   */
+  pause(): void
+  /**
    * Wakes the machine. With `countsSleep`, timers that became due during the sleep fire
    * immediately, in order.
    */
@@ -220,12 +231,15 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
   let monotoneOffsetMs = options.monotoneOffsetMs ?? 0
   const bootedAtMs = options.bootedAtMs ?? 0
   let asleepSinceMs: number | null = null
+  let isPaused = false
+  let pausedMs = options.pausedMs ?? 0
   let stopped = false
   const countWakeUp = options.detectsBusyLoop === true ? busyLoopCheck(scheduler) : null
 
   const localMs = (worldMs: number): number => worldMs * rate + monotoneOffsetMs
+  const countsSleep = (): boolean => options.countsSleep === true && !isPaused
   const nowMs = (): number =>
-    localMs(options.countsSleep === true ? scheduler.nowMs : (asleepSinceMs ?? scheduler.nowMs))
+    localMs(countsSleep() ? scheduler.nowMs : (asleepSinceMs ?? scheduler.nowMs))
   const arm = (timer: Timer): void => {
     let worldMs = (timer.atMs - monotoneOffsetMs) / rate
     // Rounding must not wake a member slightly before its deadline, because it would then ask again
@@ -243,10 +257,16 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
   const disarmAll = (): void => {
     for (const timer of timers) timer.cancel()
   }
+  const sleep = (asPause: boolean): void => {
+    if (asleepSinceMs !== null) return
+    asleepSinceMs = scheduler.nowMs
+    isPaused = asPause
+    disarmAll()
+  }
   return {
     nowMs,
     wallMs: () => Math.round(scheduler.nowMs * rate + wallOffsetMs),
-    uptimeMs: () => (scheduler.nowMs - bootedAtMs) * rate,
+    uptimeMs: () => (scheduler.nowMs - bootedAtMs - pausedMs) * rate,
     bootId: () => `boot ${bootedAtMs}`,
     timer(atMs, fire) {
       if (stopped) return () => undefined
@@ -264,16 +284,13 @@ export function memberClock(scheduler: Scheduler, options: MemberClockOptions = 
     get asleep() {
       return asleepSinceMs !== null
     },
-    sleep() {
-      if (asleepSinceMs !== null) return
-      asleepSinceMs = scheduler.nowMs
-      disarmAll()
-    },
+    sleep: () => sleep(false),
+    pause: () => sleep(true),
     wake() {
       if (asleepSinceMs === null) return
-      if (options.countsSleep !== true) {
-        monotoneOffsetMs -= (scheduler.nowMs - asleepSinceMs) * rate
-      }
+      if (!countsSleep()) monotoneOffsetMs -= (scheduler.nowMs - asleepSinceMs) * rate
+      if (isPaused) pausedMs += scheduler.nowMs - asleepSinceMs
+      isPaused = false
       asleepSinceMs = null
       for (const timer of [...timers].toSorted((a, b) => a.atMs - b.atMs)) arm(timer)
     },

@@ -111,7 +111,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
     const startedAtMs = clock.wallMs()
     if ((await this.tryConnection(clock)) !== null) return null
     const date = new Date(WORLD_EPOCH_MS + this.#world.scheduler.nowMs).toUTCString()
-    const headers = [["date", date]] as const
+    const headers = this.#world.route().hidesDate === true ? [] : [["date", date] as const]
     const response = { status: 200, headers, body: new Uint8Array(), complete: true }
     const times = { startedAtMs, finishedAtMs: clock.wallMs() }
     return { ...times, connected: true, bodySent: true, response, failure: null }

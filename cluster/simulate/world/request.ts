@@ -34,6 +34,8 @@ export interface RouteFaults {
    * has to read them from the journal.
    */
   readonly long: number
+  /** True if no response has a `Date` header. */
+  readonly hidesDate?: boolean
 }
 
 /** Nothing goes wrong on the way. */
@@ -179,7 +181,7 @@ export class SimulatedRequest<M = SimulatedMember> {
       bodySent: true,
       response: {
         status,
-        headers: [...headers, ["date", date]],
+        headers: this.#world.route().hidesDate === true ? headers : [...headers, ["date", date]],
         body: Buffer.from(body),
         complete,
       },

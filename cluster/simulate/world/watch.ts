@@ -75,6 +75,10 @@ export interface SimulatedMember {
   restore(image: DiskImage, isNoticed?: boolean, isMoved?: boolean): void
   /** Puts the machine to sleep until `wake` is called. */
   sleep(): void
+  /** Like `sleep`, but only the wall clock counts the time, as in a paused virtual machine. */
+  pause(): void
+  /** How long the machine was paused since it booted, in ms. */
+  readonly pausedMs: number
   wake(): void
   /** Steps the wall clock by `ms`. `rightClock` or a reboot undoes that. */
   jumpClock(ms: number): void
