@@ -8,7 +8,7 @@ import { tryOrNull } from "../core/base/errors.ts"
 import { expiryDateMs } from "../core/base/expiry.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
-import { withCorrectedIssueDate } from "../core/refresh/issue-date.ts"
+import { withShortestLife } from "../core/refresh/issue-date.ts"
 import type { RefreshPolicy } from "../core/refresh/planner/refresh-policy.ts"
 import {
   type LastResort,
@@ -299,7 +299,7 @@ export class StatusReport {
     return {
       ...loginStage(view),
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
-      state: withCorrectedIssueDate(this.#stateInUse(), view.at),
+      state: withShortestLife(this.#stateInUse(), view.at),
       quorum: this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null,
       expectsQuorum: replicatedLog.expectsQuorum && !isLoggingOut,
       isElectingThroughStorage: this.#isElectingThroughStorage(),

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest"
-import { obtainIdToken } from "../../src/session/tokens/id-token.ts"
-import { rebaseTokenExpiry, remainingLifetimeMs } from "../../src/session/profile/cached-token.ts"
+import { remainingLifetimeMs } from "../../src/core/base/expiry.ts"
+import { obtainIdToken, validIdToken } from "../../src/session/tokens/id-token.ts"
+import { rebaseTokenExpiry } from "../../src/session/profile/cached-token.ts"
 import { ClusterSession } from "../../src/session/session.ts"
 import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"
 import { FakeMember } from "../io/machine/fake-member.ts"
@@ -31,42 +32,51 @@ function machine() {
   return { scheduler, clock, coordinator, session, token }
 }
 
-test.each([4 * HOUR, -4 * HOUR])(
-  "a session returns its token until that expires, however the wall clock jumps (%s ms)",
-  async (jump) => {
-    const { scheduler, clock, coordinator, session } = machine()
+test("a session returns its token until that expires, although the wall clock was set back", async () => {
+  const { scheduler, clock, coordinator, session } = machine()
 
-    clock.jumpWall(jump)
-    expect(session.peekToken().accessToken).toBe("access")
-    scheduler.runFor(599_000)
-    clock.jumpWall(-2 * jump)
-    const { accessToken } = await session.getToken({ minTtlMs: 1_000 })
-    expect(accessToken).toBe("access")
-    expect(coordinator.heard).toEqual(["used", "used"])
+  clock.jumpWall(-4 * HOUR)
+  expect(session.peekToken().accessToken).toBe("access")
+  scheduler.runFor(599_000)
+  const token = await session.getToken({ minTtlMs: 1_000 })
+  expect(token).toMatchObject({ accessToken: "access", expiresAt: clock.wallMs() + 1_000 })
+  expect(coordinator.heard).toEqual(["used", "used"])
 
-    scheduler.runFor(1_000)
-    expect(() => session.peekToken()).toThrow(/refresh/)
-    expect(coordinator.heard.at(-1)).toBe("demand 1.1")
-  },
-)
+  scheduler.runFor(1_000)
+  expect(() => session.peekToken()).toThrow(/refresh/)
+  expect(coordinator.heard.at(-1)).toBe("demand 1.1")
+})
 
-test.each([4 * HOUR, -4 * HOUR])(
-  "a valid ID token needs no refresh after the wall clock has jumped (%s ms)",
-  async (jump) => {
-    const { clock, coordinator, session, token } = machine()
-    const { endsAtUptimeMs, expiresAtMs } = token
-    coordinator.current = { ...token, idToken: { text: "id", endsAtUptimeMs, expiresAtMs } }
+test("a session counts a pause, even if its member is in a process that hasn't noticed it", async () => {
+  const { scheduler, clock, coordinator, session, token } = machine()
+  const pause = (ms: number): void => (clock.pause(), scheduler.runFor(ms), clock.wake())
+  const withIdToken = { idToken: { ...token, text: "id" } }
 
-    clock.jumpWall(jump)
-    const idToken = obtainIdToken(
-      { clock, coordinator, getToken: (one) => session.getToken(one) },
-      {},
-    )
+  pause(400_000)
+  expect(session.peekToken().expiresAt).toBe(clock.wallMs() + 200_000)
+  expect(validIdToken(withIdToken, clock)?.expiresAt).toBe(clock.wallMs() + 200_000)
+  pause(200_000)
 
-    expect(coordinator.heard).toEqual([])
-    expect(await idToken).toEqual({ idToken: "id", expiresAt: clock.wallMs() + 600_000 })
-  },
-)
+  expect(validIdToken(withIdToken, clock)).toBeNull()
+  expect(() => session.peekToken()).toThrow(/refresh/)
+  expect(coordinator.heard.at(-1)).toBe("demand 1.1")
+  await expect(session.getToken({ mode: "cached-only" })).rejects.toThrow(/token/)
+})
+
+test("a valid ID token needs no refresh after the wall clock was set back", async () => {
+  const { clock, coordinator, session, token } = machine()
+  const { endsAtUptimeMs, expiresAtMs } = token
+  coordinator.current = { ...token, idToken: { text: "id", endsAtUptimeMs, expiresAtMs } }
+
+  clock.jumpWall(-4 * HOUR)
+  const idToken = obtainIdToken(
+    { clock, coordinator, getToken: (one) => session.getToken(one) },
+    {},
+  )
+
+  expect(coordinator.heard).toEqual([])
+  expect(await idToken).toEqual({ idToken: "id", expiresAt: clock.wallMs() + 600_000 })
+})
 
 test("the member hears at most every 5 s that its token is used, but at once when a new token is used", async () => {
   const { scheduler, clock, coordinator, session, token } = machine()

@@ -8,29 +8,32 @@ import { seededRandom } from "../../src/core/base/random.ts"
 import { followToken } from "../../src/session/tokens/follow-token.ts"
 import { Apart } from "./storage-household.ts"
 
-test("after a night's sleep, a passive consumer has a valid token within 15 s", async () => {
-  const apart = await Apart.paired()
-  const { home, laptop } = apart
-  await apart.open(laptop)
-  const { clock, session } = laptop.application
-  const ended = new AbortController()
-  onTestFinished(() => ended.abort())
-  let expiresAt = 0
-  void followToken({
-    clock,
-    session,
-    random: seededRandom(1),
-    signal: ended.signal,
-    write: (token) => ({ expiresAt } = token),
-    remove: () => {},
-    report: () => {},
-  })
-  await home.runFor(20_000)
+test.each(["sleep", "pause"] as const)(
+  "after a night's %s, a passive consumer has a valid token within 15 s",
+  async (stop) => {
+    const apart = await Apart.paired()
+    const { home, laptop } = apart
+    await apart.open(laptop)
+    const { clock, session } = laptop.application
+    const ended = new AbortController()
+    onTestFinished(() => ended.abort())
+    let expiresAt = 0
+    void followToken({
+      clock,
+      session,
+      random: seededRandom(1),
+      signal: ended.signal,
+      write: (token) => ({ expiresAt } = token),
+      remove: () => {},
+      report: () => {},
+    })
+    await home.runFor(20_000)
 
-  laptop.sleep()
-  await home.runFor(8 * HOUR_MS)
-  laptop.wake()
-  await home.runFor(15_000)
+    laptop[stop]()
+    await home.runFor(8 * HOUR_MS)
+    laptop.wake()
+    await home.runFor(15_000)
 
-  expect(expiresAt).toBeGreaterThan(clock.wallMs())
-})
+    expect(expiresAt).toBeGreaterThan(clock.wallMs())
+  },
+)

@@ -2,6 +2,8 @@
  * Waits by a clock. Callers with an abort signal use `raceWithAbort` of `session/keep-alive.ts`.
  */
 
+import { type Clocks, uptimeWithJumps } from "./wall-jumps.ts"
+
 /** The longest delay that a timer of Node or of a browser takes, in ms: 24.8 days. */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1
 
@@ -25,17 +27,18 @@ export function nextSleepCheckMs(nowMs: number): number {
 
 /**
  * Returns timers for which a sleep of the machine counts, as it does for the lifetime of a token.
- * Node's own timers stand still during a sleep on Linux.
+ * Node's own timers stand still during a sleep on Linux, and while a virtual machine is paused.
  */
-export function countingSleep(clock: Timer & { uptimeMs(): number }): Timer {
+export function countingSleep(clock: Timer & Clocks): Timer {
+  const countedMs = uptimeWithJumps(clock)
   return {
-    nowMs: () => clock.uptimeMs(),
+    nowMs: countedMs,
     timer(atMs, fire) {
       const step = (): (() => void) => {
         const nowMs = clock.nowMs()
-        const endMs = nowMs + Math.max(atMs - clock.uptimeMs(), 1)
+        const endMs = nowMs + Math.max(atMs - countedMs(), 1)
         return clock.timer(Math.min(endMs, nextSleepCheckMs(nowMs + 1)), () => {
-          if (clock.uptimeMs() >= atMs) fire()
+          if (countedMs() >= atMs) fire()
           else cancel = step()
         })
       }

@@ -213,6 +213,13 @@ export interface ClockReadings {
   readonly guessedSinceMs?: number | null | undefined
   /** The dates of tokens that were in the future when this member saw them, by `wall`. */
   readonly futureDates?: readonly { readonly issuedAtMs: number; readonly seenAtMs: number }[]
+  /** How much later than `wall` it is by another clock, which may be right, in ms. */
+  readonly disputedMs?: number | undefined
+  /**
+   * The uptime at which a forward jump of the wall clock was last noticed. The machine may have
+   * been paused, so whatever happened until then may be older than the uptime shows.
+   */
+  readonly jumpedAtUptimeMs?: number | null | undefined
 }
 
 /**

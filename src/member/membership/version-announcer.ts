@@ -66,8 +66,9 @@ export class VersionAnnouncer {
     const { stateMachine, self, server, transport } = this.#options
     const { epoch, pair } = stateMachine.state
     // After a restart with a changed wall clock, the time is a guess. A peer that believed it could
-    // end a wait too early.
-    const counts = server.sure && (loggingIn || server.learnt || pair?.by === self)
+    // end a wait too early. A time that another clock disputes may have stood still.
+    const isKnown = server.sure && (loggingIn || server.disputedMs === 0)
+    const counts = isKnown && (loggingIn || server.learnt || pair?.by === self)
     const serverMs = counts ? server.nowMs() : null
     const generation = pair?.generation ?? 0
     for (const id of to) {

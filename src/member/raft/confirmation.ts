@@ -4,11 +4,8 @@
  * private, so neither a known leader nor a remembered failure can take the place of the attempt.
  */
 
-import type { Clock } from "../../core/ports/clock.ts"
+import { type Clocks, uptimeWithJumps } from "../../core/base/wall-jumps.ts"
 import { CONFIRMATION_LIFE_MS } from "../../core/refresh/timings.ts"
-
-/** The uptime includes sleep on every system. */
-type Uptime = Pick<Clock, "uptimeMs">
 
 export class Confirmation {
   /**
@@ -16,34 +13,39 @@ export class Confirmation {
    * quorum responded.
    */
   readonly hasQuorum: boolean
-  readonly #clock: Uptime
-  readonly #askedAtMs: number
+  readonly #ageMs: () => number
 
-  private constructor(clock: Uptime, askedAtMs: number, hasQuorum: boolean) {
+  private constructor(ageMs: () => number, hasQuorum: boolean) {
     this.hasQuorum = hasQuorum
-    this.#clock = clock
-    this.#askedAtMs = askedAtMs
+    this.#ageMs = ageMs
   }
 
   /** For the owners of a log: `LogViews.confirm`, and a fleet's read of its record. */
-  static async ask(clock: Uptime, reachQuorum: () => Promise<boolean>): Promise<Confirmation> {
-    const askedAtMs = clock.uptimeMs()
-    return new Confirmation(clock, askedAtMs, await reachQuorum())
+  static async ask(clock: Clocks, reachQuorum: () => Promise<boolean>): Promise<Confirmation> {
+    const ageMs = stopwatch(clock)
+    return new Confirmation(ageMs, await reachQuorum())
   }
 
   /**
    * The commit of a refresh lock is a quorum's response too. Call this before the lock is proposed,
    * and its result with the lock that was applied.
    */
-  static byCommit(clock: Uptime, proposal: string): CommitConfirmation {
-    const confirmation = new Confirmation(clock, clock.uptimeMs(), true)
+  static byCommit(clock: Clocks, proposal: string): CommitConfirmation {
+    const confirmation = new Confirmation(stopwatch(clock), true)
     return (applied) => (applied.proposal === proposal ? confirmation : null)
   }
 
   /** Check this in the same tick as the step, and ask again if it is true. */
   get isExpired(): boolean {
-    return this.#clock.uptimeMs() - this.#askedAtMs > CONFIRMATION_LIFE_MS
+    return this.#ageMs() > CONFIRMATION_LIFE_MS
   }
+}
+
+/** Counts sleep on every system, and the pause of a virtual machine. */
+function stopwatch(clock: Clocks): () => number {
+  const nowMs = uptimeWithJumps(clock)
+  const startMs = nowMs()
+  return () => nowMs() - startMs
 }
 
 export type CommitConfirmation = (applied: { readonly proposal: string }) => Confirmation | null

@@ -145,7 +145,8 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
       const worker = await this.#ready()
       if (this.#isWithdrawn) return { type: "unsent", cause: "not_claimed" }
       if (worker === null) return await super.send(key, request, keep)
-      const order = { key, request, atMs: this.#options.clock.uptimeMs() }
+      const { clock } = this.#options
+      const order = { key, request, atMs: clock.uptimeMs(), atWallMs: clock.wallMs() }
       const refreshWorkerAnswer = await worker.send(order, keep)
       if (refreshWorkerAnswer !== null) this.#failedUntilMs = null
       if (refreshWorkerAnswer?.type !== "answered") {

@@ -49,6 +49,8 @@ export type ToRefreshWorker =
       readonly key: AttemptKey
       readonly request: RefreshRequest
       readonly atMs: number
+      /** See `WorkerSendJob.atWallMs`. */
+      readonly atWallMs?: number | undefined
       readonly proxy?: string | null | undefined
       /**
        * Set by primary processes that run 0.2.0. The refresh worker then sends the request only

@@ -6,6 +6,7 @@
  * and decide how often they try to write the record.
  */
 
+import { uptimeWithJumps } from "../../core/base/wall-jumps.ts"
 import { invariant } from "../../core/base/assert.ts"
 import { ORDER_SEND_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
@@ -48,8 +49,22 @@ export interface WorkerSendJob {
   readonly request: RefreshRequest
   /** When the order was given, by the machine's uptime. */
   readonly atMs: number
+  /** The same moment by the primary process's wall clock. Absent up to 0.11.0. */
+  readonly atWallMs?: number | undefined
   /** See `ExchangeOptions`. */
   readonly proxy?: string | null | undefined
+}
+
+/**
+ * Returns the order, made older by a forward jump of the wall clock since it was given.
+ *
+ * @param jumpedMs the jumps that this process has seen. Without one, a difference only shows that
+ *   the primary process has a wall clock of its own.
+ */
+export function agedByJumps(order: WorkerSendJob, clock: Clock, jumpedMs: number): WorkerSendJob {
+  if (order.atWallMs === undefined) return order
+  const byWallMs = clock.uptimeMs() - (clock.wallMs() - order.atWallMs)
+  return { ...order, atMs: Math.min(order.atMs, Math.max(byWallMs, order.atMs - jumpedMs)) }
 }
 
 export type SentRequest = { readonly type: "unsent"; readonly cause: string } | AnsweredRequest
@@ -120,6 +135,8 @@ class HedgedRefresh {
   /** The first request, then those that repeat it. */
   readonly #requests: readonly RefreshRequest[]
   readonly #hedge: Hedge
+  /** Orders and grace periods also expire while a virtual machine is paused. */
+  readonly #uptimeMs: () => number
   /** The result of each request that has finished, by its index, in the order of completion. */
   readonly #results = new Map<number, SentRequest>()
   readonly #chosen = Promise.withResolvers<SentRequest>()
@@ -131,6 +148,7 @@ class HedgedRefresh {
   constructor(parts: SendRequestOptions, order: WorkerSendJob) {
     this.#parts = parts
     this.#order = order
+    this.#uptimeMs = uptimeWithJumps(parts.clock)
     // If the primary process ordered this repetition itself, no other one follows, because the
     // primary has waited for the first response.
     const repeats = order.key.attempt > 1 ? [] : repeatsOf(order.request)
@@ -148,7 +166,7 @@ class HedgedRefresh {
     const request = this.#requests[index]
     invariant(request !== undefined, "a hedge sends only the requests that it was given")
     const order = { key: { ...key, attempt: key.attempt + index }, request, atMs, proxy }
-    const mayClaim = (): boolean => this.#mayClaim(index)
+    const mayClaim = (): boolean => this.#mayClaim(index, atMs)
     const { signal } = this.#parts.aborter
     let result: SentRequest
     try {
@@ -163,8 +181,11 @@ class HedgedRefresh {
     this.#progressed()
   }
 
-  #mayClaim(index: number): boolean {
-    const uptimeMs = this.#parts.clock.uptimeMs()
+  #mayClaim(index: number, orderedAtMs: number): boolean {
+    const uptimeMs = this.#uptimeMs()
+    // The machine may have slept while connecting, and the refresh lock may have been replaced. So
+    // an old order isn't claimed.
+    if (uptimeMs - orderedAtMs > ORDER_SEND_TIMEOUT_MS) return false
     if (this.#parts.isWithdrawn() || !this.#hedge.mayClaim(index, uptimeMs)) return false
     this.#step({ type: "claiming", index, uptimeMs })
     return true
@@ -178,7 +199,7 @@ class HedgedRefresh {
     const { clock } = this.#parts
     switch (effect.type) {
       case "send":
-        return void this.#send(effect.index, clock.uptimeMs())
+        return void this.#send(effect.index, this.#uptimeMs())
       case "set-timer":
         this.#cancelTimer = clock.timer(clock.nowMs() + effect.afterMs, () =>
           this.#step({ type: "timer-fired" }),
@@ -235,7 +256,7 @@ interface Connecting extends Pick<ExchangeOptions, "ahead" | "signal"> {
 
 async function sendOnce(
   parts: SendRequestOptions,
-  { atMs, key, proxy, request }: WorkerSendJob,
+  { key, proxy, request }: WorkerSendJob,
   { ahead, mayClaim, signal }: Connecting,
 ): Promise<SentRequest> {
   const { clock, crypto, encryptionKey, journal, send } = parts
@@ -255,13 +276,7 @@ async function sendOnce(
         // The same error comes again when the response is encrypted.
       }
     },
-    // The machine may have slept while connecting, and the refresh lock may have been replaced. So
-    // an old order isn't claimed.
-    claim: () =>
-      (claimed =
-        clock.uptimeMs() - atMs <= ORDER_SEND_TIMEOUT_MS &&
-        mayClaim() &&
-        journal.claim(key, currentMoment(clock))),
+    claim: () => (claimed = mayClaim() && journal.claim(key, currentMoment(clock))),
   })
   if (!claimed) return { type: "unsent", cause: exchange.failure?.code ?? "not_claimed" }
   const sealed = lazily(() => sealer()(encodeExchange(exchange)))

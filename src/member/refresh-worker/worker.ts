@@ -8,6 +8,7 @@
  */
 
 import { existsSync, writeFileSync } from "node:fs"
+import { forwardJumps } from "../../core/base/wall-jumps.ts"
 import type { Socket } from "node:net"
 import { setImmediate as nextLoopPass, setTimeout as pause } from "node:timers/promises"
 import { InvariantError } from "../../core/base/assert.ts"
@@ -31,6 +32,7 @@ import {
   type RefreshWorkerSetup,
 } from "./pipe-messages.ts"
 import {
+  agedByJumps,
   type AnsweredRequest,
   iterateResponses,
   hasGrantedTokens,
@@ -104,6 +106,7 @@ class RefreshWorkerLoop {
   readonly #pipe: Socket
   readonly #commit: Commit
   readonly #reader = new PipeReader<ToRefreshWorker>()
+  readonly #jumpedMs = forwardJumps(systemClock)
   #files: RefreshWorkerFiles | null = null
   #idle: NodeJS.Timeout | undefined
   #ahead: PreopenedConnection | undefined
@@ -286,7 +289,8 @@ class RefreshWorkerLoop {
   ): Promise<SentRequest> {
     const ahead = this.#ahead
     this.#ahead = undefined
-    const late = systemClock.uptimeMs() - order.atMs > ORDER_ACCEPT_TIMEOUT_MS
+    const aged = (): WorkerSendJob => agedByJumps(order, systemClock, this.#jumpedMs())
+    const late = systemClock.uptimeMs() - aged().atMs > ORDER_ACCEPT_TIMEOUT_MS
     if (late || (await this.#isAbandoned())) return { type: "unsent", cause: "not_claimed" }
     try {
       const until = performance.now() + LOCK_MS
@@ -304,7 +308,7 @@ class RefreshWorkerLoop {
         journal,
         send: sendExchange,
       }
-      return await sendRequest(options, order, ahead)
+      return await sendRequest(options, aged(), ahead)
     } catch {
       // This only throws before the first byte. A claim that fails ends the exchange, and nothing
       // after it throws.

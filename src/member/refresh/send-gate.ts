@@ -5,6 +5,7 @@
  */
 
 import { invariant } from "../../core/base/assert.ts"
+import { uptimeWithJumps } from "../../core/base/wall-jumps.ts"
 import { isGatewayError } from "../../core/oauth/answers/http-status.ts"
 import { toleratesReplay } from "../../core/oauth/policy.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
@@ -148,7 +149,11 @@ export async function sendIfAllowed<Result>(
 ): Promise<Result> {
   const { isOver, peerCheck, server, worker } = gate
   const { pair } = attempt
-  const deadlineMs = server.read().uptimeMs + allowedDelayMs(gate, attempt)
+  const uptimeMs = uptimeWithJumps({
+    uptimeMs: () => server.read().uptimeMs,
+    wallMs: () => server.read().wallMs,
+  })
+  const deadlineMs = uptimeMs() + allowedDelayMs(gate, attempt)
   let history = NOTHING_SENT
   let inquiry: PeerCheckReceipt | null = null
   let request: RefreshRequest | null = null
@@ -163,7 +168,7 @@ export async function sendIfAllowed<Result>(
       history = await readHistory(gate, attempt, sends)
       continue
     }
-    const leftMs = deadlineMs - server.read().uptimeMs
+    const leftMs = deadlineMs - uptimeMs()
     const state: SendState = stateOf(gate, attempt, { confirmation, history, inquiry, leftMs })
     const isUrgent: boolean = state.lock === "resend" && state.policy === "grace"
     const verdict = maySend(state)
@@ -202,13 +207,16 @@ export async function sendIfAllowed<Result>(
 }
 
 function allowedDelayMs(
-  { isOver, stateMachine, worker }: SendGate,
+  { isOver, server, stateMachine, worker }: SendGate,
   { pair, lock }: Attempt<unknown>,
 ): number {
   const policy = stateMachine.planned().provider?.settings.replayPolicy
   if (lock?.doubt == null || policy?.type !== "grace" || isOver()) return Infinity
   const sentAgoMs = worker.sentAgoMs?.(attemptKey(pair, lock.number, 1)) ?? null
-  return allowedResendDelayMs(policy.windowSeconds, sentAgoMs)
+  // After a forward jump of the wall clock, the request may be older than the uptime shows.
+  const jumpedAgoMs = server.read().uptimeMs - (server.jumpedAtUptimeMs ?? -Infinity)
+  const isAgeKnown = sentAgoMs !== null && sentAgoMs < jumpedAgoMs
+  return allowedResendDelayMs(policy.windowSeconds, isAgeKnown ? sentAgoMs : null)
 }
 
 function refusalOf(

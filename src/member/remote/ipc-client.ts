@@ -7,7 +7,12 @@
 
 import { omitUndefined } from "../../core/base/defined.ts"
 import { isQuorateError } from "../../core/base/errors.ts"
-import { expiryDateMs } from "../../core/base/expiry.ts"
+import {
+  dateByUptimeMs,
+  type Expiry,
+  expiryDateMs,
+  remainingLifetimeMs,
+} from "../../core/base/expiry.ts"
 import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
@@ -74,7 +79,7 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
   constructor(options: IpcClientOptions) {
     super()
     this.#options = options
-    this.#view = options.link.view
+    this.#view = withOwnDates(options.link.view, options.clock)
     options.link.attach({
       view: (view) => this.#viewChanged(view),
       event: (event) => this.emit(event),
@@ -209,10 +214,10 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
   #viewChanged(view: PrimaryView): void {
     this.#primaryAnswered()
     const before = this.#view
-    this.#view = view
-    if (!sameToken(before.token, view.token)) {
-      this.emit({ type: "token", token: view.token })
-    }
+    this.#view = withOwnDates(view, this.#options.clock)
+    const { token } = this.#view
+    if (!sameToken(before.token, token) || before.token?.endsAtUptimeMs !== token?.endsAtUptimeMs)
+      this.emit({ type: "token", token })
     if (!isSameStage(before.status, view.status))
       this.emit({ type: "status", status: this.#knownStatus() })
     // A watcher reads the status, which asks for another view. So an equal view must end that.
@@ -227,6 +232,21 @@ export class IpcClient extends Announcer<CoordinatorEvent> implements Coordinato
   }
 }
 
+/**
+ * A process may have a wall clock of its own, for example under libfaketime. If that is ahead of
+ * the primary's, every token would seem expired here, and would be refreshed.
+ */
+function withOwnDates(view: PrimaryView, clock: Clock): PrimaryView {
+  if (view.token === null) return view
+  const dated = <T extends Expiry>(one: T): T => ({
+    ...one,
+    expiresAtMs: dateByUptimeMs(one, clock),
+  })
+  const { idToken, others } = view.token
+  const rest = omitUndefined({ idToken: idToken && dated(idToken), others: others?.map(dated) })
+  return { ...view, token: { ...dated(view.token), ...rest } }
+}
+
 function isTooOld(error: unknown): boolean {
   return isQuorateError(error) && error.code === "HOST_BUSY"
 }
@@ -238,12 +258,8 @@ export function sameToken(a: CurrentToken | null, b: CurrentToken | null): boole
   return a.accessToken === b.accessToken && isSameVersion(a, b)
 }
 
-/**
- * Returns true if the token hasn't expired. It compares the uptime, because the wall clock may be
- * changed.
- */
 export function isValid(token: CurrentToken | null, clock: Clock): boolean {
-  return token !== null && clock.uptimeMs() < token.endsAtUptimeMs
+  return token !== null && remainingLifetimeMs(token, clock) > 0
 }
 
 /**
@@ -282,7 +298,6 @@ export function statusNow(
 /** The wall clock may have been set since the status was sent. */
 function withExpiryOf(token: CurrentToken, status: ClusterStatus, clock: Clock): ClusterStatus {
   if (status.expiresAt === null) return status
-  const { endsAtUptimeMs } = token
-  const expiresAt = expiryDateMs({ expiresAtMs: status.expiresAt, endsAtUptimeMs }, clock)
+  const expiresAt = expiryDateMs(token, clock)
   return expiresAt === status.expiresAt ? status : { ...status, expiresAt }
 }

@@ -42,8 +42,8 @@ export class AccessTokens {
   readonly #provider: LoginProvider
   #state: ClusterState
   #token: CurrentToken | null = null
-  /** `ServerClock.guessedSinceMs` when the token was opened. */
-  #guessedSinceMs: number | null = null
+  /** `ServerClock.revision` when the token was last dated. */
+  #revision = 0
 
   constructor(
     options: AccessTokensOptions,
@@ -75,18 +75,17 @@ export class AccessTokens {
 
   /** The current access token. Null if there is none, or if this member may not open it. */
   get current(): CurrentToken | null {
-    const { guessedSinceMs } = this.#options.server
-    if (guessedSinceMs !== null && guessedSinceMs !== this.#guessedSinceMs) this.timeChanged()
+    if (this.#options.server.revision !== this.#revision) this.timeChanged()
     return this.#token
   }
 
   /**
-   * Called when the server's time was corrected or guessed again, so the current token expires
+   * Called when the server's time was corrected, disputed or guessed again, so the current token expires
    * earlier or later.
    */
   timeChanged(): void {
     this.#token = this.open(this.#state.pair)
-    this.#guessedSinceMs = this.#options.server.guessedSinceMs
+    this.#revision = this.#options.server.revision
   }
 
   /** Called when this device was given a provider. */
@@ -101,8 +100,8 @@ export class AccessTokens {
     if (pair === null || box === null) return null
     // The pair's life has begun by now, even if the member that received the pair had a clock that
     // was ahead.
-    const { server } = this.#options
-    const aheadMs = pair.issuedAtMs - server.issuedBy(pair.issuedAtMs)
+    const { self, server } = this.#options
+    const aheadMs = pair.issuedAtMs - server.issuedBy(pair.issuedAtMs, pair.by === self)
     const { accessToken, account, dpopKey, idToken, isOwn, lostScope, tokenType } = box
     const { life, others = [], serverFields, target, targets } = box
     // A server without DPoP binds nothing, whatever it was asked for.
@@ -122,7 +121,7 @@ export class AccessTokens {
       generation: pair.generation,
       epoch: pair.epoch,
       scope: pair.scope,
-      refreshedHere: pair.by === this.#options.self,
+      refreshedHere: pair.by === self,
       ...omitUndefined({
         isOwn,
         dpopKey: isBound ? dpopKey : undefined,

@@ -3,10 +3,11 @@
  * tell each other. The wall clock is only for showing times to users.
  *
  * Between two responses from the server, this clock follows the machine's uptime, which counts
- * sleep, and never the wall clock. If the user changes the wall clock by four hours, no token gets
- * four hours older, and a request that left a second ago doesn't count as lost. The waits in
+ * sleep, and never the wall clock. If the user changes the wall clock by four hours, a request
+ * that left a second ago doesn't count as lost. The waits in
  * core/refresh/planner/resend-rules.ts rely on this: they go on while the machine sleeps, and don't
- * end early when a clock is set forward.
+ * end early when a clock is set forward. But the uptime stands still while a virtual machine is
+ * paused, so tokens also respect a clock that says it is later (`disagreement.ts`).
  *
  * After a restart of the machine, the uptime doesn't help. The time is then guessed from the wall
  * clock, which may be wrong: a board without a battery boots with the time at which it was shut
@@ -16,6 +17,7 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
+import { CLOCK_JUMP_THRESHOLD_MS } from "../../core/base/wall-jumps.ts"
 import { CLOCK_UNCERTAINTY_MS, PEER_CLOCK_ERROR_MS } from "../../core/refresh/timings.ts"
 import { type ClockOffset, clockOffsetOf, TIME_MS_MAX } from "../../core/oauth/answers/headers.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
@@ -23,6 +25,7 @@ import type { ClockReadings } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { BlobStore } from "../../core/ports/storage.ts"
+import { type Disagreement, isSettledBy, readDisagreement } from "./disagreement.ts"
 import {
   adjustDatesAfterReboot,
   applyClockCorrection,
@@ -67,10 +70,12 @@ interface Saved {
   readonly aheadMs?: number
   /** Absent in old profiles. */
   readonly futureDates?: readonly FutureDate[] | undefined
+  /** Absent if there is none. */
+  readonly disagreement?: Disagreement | undefined
+  /** See `ClockReadings.jumpedAtUptimeMs`. Absent if there was no jump since the machine's start. */
+  readonly jumpedAtUptimeMs?: number | undefined
 }
 
-/** If the wall clock moved against the uptime by less than this, in ms, it wasn't set. */
-export const CLOCK_JUMP_THRESHOLD_MS = 1_500
 /**
  * A clock drifts by seconds a day. After this time without a response from the server, a peer's
  * time is accepted, in ms.
@@ -93,12 +98,20 @@ export class ServerClock {
   #learntAtMs = -Infinity
   #movedAtMs: number | null = null
   #guessedAtMs: number | null = null
-  /** The wall clock's time at uptime 0 when the time was last guessed from it. */
-  #guessedFromMs: number
+  /** The wall clock's time at uptime 0 when it was last seen to be set. */
+  #wallSeenMs: number
   #wallSinceMs: number
   /** See {@link Saved.aheadMs}. */
   #aheadMs = 0
   #futureDates: readonly FutureDate[] = []
+  /** Also one that is too small to count, because small jumps add up. */
+  #disagreement: Disagreement | undefined
+  #jumpedAtUptimeMs: number | null = null
+  /** The latest time at uptime 0 that a peer has claimed against the server's. */
+  #peerBaseMs = -Infinity
+  /** The date of the pair that was last opened. */
+  #pairMs: number | undefined
+  #revision = 0
 
   constructor(clock: Clock, storage: BlobStore) {
     this.#clock = clock
@@ -107,7 +120,7 @@ export class ServerClock {
     this.#wallSinceMs = clock.uptimeMs()
     const saved = readSaved(storage.readBlob("clock"))
     this.#saved = saved
-    this.#guessedFromMs = wallBaseMs
+    this.#wallSeenMs = wallBaseMs
     // Kept when the machine restarts, because the log still has entries that were dated by the
     // earlier time.
     this.#movedAtMs = saved?.movedAtMs ?? null
@@ -120,7 +133,9 @@ export class ServerClock {
       this.#baseMs = saved.baseMs
       this.#sure = saved.sure
       this.#guessedAtMs = saved.guessedAtMs
-      this.#guessedFromMs = saved.wallBaseMs
+      this.#wallSeenMs = saved.wallBaseMs
+      this.#disagreement = saved.disagreement
+      this.#jumpedAtUptimeMs = saved.jumpedAtUptimeMs ?? null
       this.#aheadMs = saved.aheadMs ?? 0
       this.#futureDates = saved.futureDates ?? []
       if (isNear(saved.wallBaseMs, wallBaseMs)) this.#wallSinceMs = saved.wallSinceMs
@@ -134,6 +149,8 @@ export class ServerClock {
       if (aheadMs > 0 && aheadMs < AHEAD_MS_MAX) this.#aheadMs = aheadMs
       const lostMs = saved.baseMs - saved.wallBaseMs - aheadMs
       this.#futureDates = adjustDatesAfterReboot(saved.futureDates ?? [], -lostMs)
+      // The correction that is kept may be what is left of a pause.
+      if (saved.source !== "wall") this.#disagreement = saved.disagreement
     }
     if (!this.#sure) this.#guessedAtMs ??= this.nowMs()
   }
@@ -188,6 +205,25 @@ export class ServerClock {
     return this.#sure ? null : this.#guessedAtMs
   }
 
+  /** See `ClockReadings.disputedMs`. 0 if the clocks differ no more than clocks may. */
+  get disputedMs(): number {
+    this.#lookAtWall()
+    const aheadMs = this.#disagreement?.aheadMs ?? 0
+    return aheadMs > CLOCK_UNCERTAINTY_MS ? aheadMs : 0
+  }
+
+  /** See `ClockReadings.jumpedAtUptimeMs`. */
+  get jumpedAtUptimeMs(): number | null {
+    this.#lookAtWall()
+    return this.#jumpedAtUptimeMs
+  }
+
+  /** Changes when tokens have to be dated again, although no time was learnt or accepted. */
+  get revision(): number {
+    this.#lookAtWall()
+    return this.#revision
+  }
+
   /** @param isAlone true if no other member dates entries. */
   instant(isAlone: boolean): ClockReadings {
     return {
@@ -197,6 +233,8 @@ export class ServerClock {
       knownSinceMs: this.knownSinceMs,
       guessedSinceMs: isAlone ? this.guessedSinceMs : null,
       futureDates: this.#futureDates,
+      disputedMs: this.disputedMs,
+      jumpedAtUptimeMs: this.jumpedAtUptimeMs,
     }
   }
 
@@ -218,8 +256,8 @@ export class ServerClock {
   }
 
   /**
-   * Corrects the guess if the wall clock was set since, for example by NTP after the start. If the
-   * server was ahead of the wall clock before the restart, it still is.
+   * Notices that the wall clock was set, for example by NTP after the start, and corrects a guess.
+   * If the server was ahead of the wall clock before the restart, it still is.
    *
    * For example, the cluster's time is four hours ahead, and so are the dates of its token. The
    * machine boots with a wrong clock and guesses the time at which the token was issued. Without
@@ -228,9 +266,26 @@ export class ServerClock {
    */
   #lookAtWall(): void {
     const wallBaseMs = this.#wallBaseMs()
-    if (this.#sure || isNear(wallBaseMs, this.#guessedFromMs)) return
-    this.#guessedFromMs = wallBaseMs
+    if (isNear(wallBaseMs, this.#wallSeenMs)) return
+    const jumpMs = Math.max(wallBaseMs - this.#wallSeenMs, 0)
+    this.#wallSeenMs = wallBaseMs
+    this.#revision += 1
+    if (jumpMs > 0) this.#jumpedAtUptimeMs = this.#clock.uptimeMs()
+    if (this.#sure || this.#disagreement !== undefined) {
+      const aheadMs = (this.#disagreement?.aheadMs ?? 0) + jumpMs
+      // If the time comes from the wall clock, there is no evidence of a later time than it shows.
+      const mostMs = this.#source === "wall" ? wallBaseMs - this.#baseMs : Infinity
+      if (jumpMs > 0 || mostMs < aheadMs) this.#disagree(Math.min(aheadMs, mostMs))
+    }
     this.notBefore(this.#clock.wallMs() + this.#aheadMs)
+  }
+
+  /** Another clock is this far ahead now. 0 ends a disagreement. */
+  #disagree(aheadMs: number): void {
+    const since = { sinceMs: this.nowMs(), pairMs: this.#pairMs }
+    const next = aheadMs < 1 ? undefined : { aheadMs: Math.round(aheadMs), ...since }
+    if (next !== this.#disagreement) this.#revision += 1
+    this.#disagreement = next
   }
 
   /**
@@ -241,16 +296,34 @@ export class ServerClock {
   notBefore(serverMs: number): void {
     const { uptimeMs, wallMs } = this.read()
     if (this.#sure || serverMs - this.at(uptimeMs) < CLOCK_JUMP_THRESHOLD_MS) return
+    const latestBaseMs = this.#baseMs + (this.#disagreement?.aheadMs ?? 0)
     this.#move(Math.max(serverMs, wallMs) - uptimeMs)
+    this.#disagree(latestBaseMs - this.#baseMs)
     this.#guessedAtMs = this.nowMs()
+    this.#revision += 1
   }
 
   /**
    * Returns when a token with this date was issued at the latest, by the server's time as this
    * member knows it. That is earlier than the date if the member that dated it had a clock that was
-   * ahead.
+   * ahead, or while clocks disagree.
+   *
+   * @param isOwn true if this member requested the token, and dated it.
    */
-  issuedBy(issuedAtMs: number): number {
+  issuedBy(issuedAtMs: number, isOwn: boolean): number {
+    const latestMs = this.#seenBy(issuedAtMs)
+    const seenAtMs = latestMs < issuedAtMs ? latestMs : this.nowMs()
+    const pair = { issuedAtMs, seenAtMs, isOwn }
+    if (this.#disagreement !== undefined && isSettledBy(this.#disagreement, pair)) {
+      this.#disagree(0)
+      tryOrNull(() => this.save())
+    }
+    this.#pairMs = issuedAtMs
+    return Math.min(latestMs, issuedAtMs - this.disputedMs)
+  }
+
+  /** Returns the date, or when it was first seen if that is earlier. See `future-dates.ts`. */
+  #seenBy(issuedAtMs: number): number {
     const nowMs = this.nowMs()
     const seen = this.#futureDates.find((one) => one.issuedAtMs === issuedAtMs)
     // If no member or server has told the time, a restart of the machine goes back to the wall
@@ -329,10 +402,12 @@ export class ServerClock {
 
   /** The server told how far its clock is from the wall clock here. */
   #learnt({ offsetMs, uncertaintyMs }: ClockOffset): void {
+    this.#lookAtWall()
     const baseMs = this.#wallBaseMs() + offsetMs
     // Keep the known time if both are right within the uncertainty, because a steady clock is worth
     // more than one that is right to the second.
     if (Math.abs(baseMs - this.#baseMs) > uncertaintyMs) this.#move(baseMs)
+    this.#disagree(0)
     this.#source = "server"
     this.#sure = true
     this.#learntAtMs = this.#clock.uptimeMs()
@@ -340,22 +415,34 @@ export class ServerClock {
   }
 
   /**
-   * Accepts another member's time, unless this member knows better.
+   * Accepts another member's time, unless this member knows better. Tokens expire by the later one.
    *
-   * @returns true if the time was corrected. @throws QuorateError kind `store`.
+   * @returns true if the time was corrected or disputed. @throws QuorateError kind `store`.
    */
   acceptPeerTime(serverMs: number): boolean {
     if (serverMs > TIME_MS_MAX) return false
     const { uptimeMs } = this.read()
     const knows = this.learnt && uptimeMs - this.#learntAtMs < ACCEPT_PEER_AFTER_MS
+    const aheadMs = serverMs - this.at(uptimeMs)
+    const knownAheadMs = this.#disagreement?.aheadMs ?? 0
     this.#sure = true
-    const isNews = !knows && Math.abs(serverMs - this.at(uptimeMs)) > PEER_CLOCK_ERROR_MS
-    if (isNews) {
+    // A member opens its pair before it hears a peer.
+    this.#pairMs ??= 0
+    const isAccepted = !knows && Math.abs(aheadMs) > PEER_CLOCK_ERROR_MS
+    // A peer repeats its time after each refresh. If that counted again once the server has refuted
+    // it, it would cause the next refresh.
+    const latestBaseMs = Math.max(this.#baseMs + knownAheadMs, this.#peerBaseMs)
+    const isDisputed = knows && serverMs - uptimeMs - latestBaseMs > CLOCK_UNCERTAINTY_MS
+    if (isAccepted) {
       this.#move(serverMs - uptimeMs)
+      this.#disagree(knownAheadMs - aheadMs)
       this.#source = "peer"
+    } else if (isDisputed) {
+      this.#peerBaseMs = serverMs - uptimeMs
+      this.#disagree(aheadMs)
     }
     this.save()
-    return isNews
+    return isAccepted || isDisputed
   }
 
   #move(baseMs: number): void {
@@ -387,6 +474,8 @@ export class ServerClock {
       guessedAtMs: this.#sure ? null : this.#guessedAtMs,
       ...(!this.#sure && this.#aheadMs > 0 && { aheadMs: this.#aheadMs }),
       futureDates: this.#futureDates.length > 0 ? this.#futureDates : undefined,
+      disagreement: this.#disagreement,
+      jumpedAtUptimeMs: this.#jumpedAtUptimeMs ?? undefined,
     }
     if (this.#saved !== null && isAlike(this.#saved, now)) return
     this.#storage.writeBlob("clock", Buffer.from(JSON.stringify(now), "utf8"))
@@ -433,6 +522,7 @@ function isAlike(a: Saved, b: Saved): boolean {
   const same = a.source === b.source && a.boot === b.boot && a.sure === b.sure
   if (a.movedAtMs !== b.movedAtMs || a.guessedAtMs !== b.guessedAtMs) return false
   if (a.futureDates?.at(-1)?.issuedAtMs !== b.futureDates?.at(-1)?.issuedAtMs) return false
+  if (a.disagreement !== b.disagreement || a.jumpedAtUptimeMs !== b.jumpedAtUptimeMs) return false
   return same && near(a.baseMs, b.baseMs) && near(a.wallBaseMs, b.wallBaseMs)
 }
 
@@ -457,6 +547,8 @@ function readSaved(bytes: Uint8Array | null): Saved | null {
       guessedAtMs: numberOrNull(saved["guessedAtMs"]),
       aheadMs: numberOrNull(saved["aheadMs"]) ?? 0,
       futureDates: readDates(saved["futureDates"]),
+      disagreement: readDisagreement(saved["disagreement"]),
+      jumpedAtUptimeMs: numberOrNull(saved["jumpedAtUptimeMs"]) ?? undefined,
     }
   } catch {
     return null

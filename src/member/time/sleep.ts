@@ -5,8 +5,10 @@
  */
 
 import { nextSleepCheckMs } from "../../core/base/wait.ts"
+import { forwardJumps } from "../../core/base/wall-jumps.ts"
 import type { RaftStatus } from "../../core/raft/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
+import { CLOCK_UNCERTAINTY_MS } from "../../core/refresh/timings.ts"
 
 /**
  * On Linux, the monotonic clock stands still during a sleep. If the uptime moved ahead of it by
@@ -43,6 +45,9 @@ export class SleepDetector {
   readonly #slept: (wake: Wake) => void
   /** When each timer takes its next step, on the monotonic clock. */
   readonly #steps = new Set<{ readonly atMs: number }>()
+  /** A paused virtual machine only shows in its wall clock. */
+  readonly #jumpedMs: () => number
+  #seenJumpsMs = 0
   #aheadMs: number
   #wokeAtMs = -Infinity
   /**
@@ -54,6 +59,7 @@ export class SleepDetector {
   /** @param slept called at each sleep, before any later event is handled. */
   constructor(clock: Clock, slept: (wake: Wake) => void) {
     this.#slept = slept
+    this.#jumpedMs = forwardJumps(clock)
     this.#aheadMs = clock.uptimeMs() - clock.nowMs()
     this.clock = {
       nowMs: () => clock.nowMs(),
@@ -107,7 +113,10 @@ export class SleepDetector {
     const isLate = [...this.#steps].some(
       ({ atMs }) => nowMs - atMs > LATE_MS && atMs + aheadMs > this.#wokeAtMs,
     )
-    const slept = isLate || aheadMs - this.#aheadMs > SLEPT_MS
+    const jumpedMs = this.#jumpedMs()
+    const wasPaused = jumpedMs - this.#seenJumpsMs > CLOCK_UNCERTAINTY_MS
+    this.#seenJumpsMs = jumpedMs
+    const slept = isLate || wasPaused || aheadMs - this.#aheadMs > SLEPT_MS
     this.#aheadMs = aheadMs
     if (slept) this.#reportSleep({ isOnlyNetwork: false })
   }

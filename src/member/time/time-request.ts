@@ -6,6 +6,9 @@
  *
  * The wait may first arrive from a storage witness, so `session/process/time-after-boot.ts`, which
  * runs before the member, can't know of it.
+ *
+ * It also asks while clocks disagree (`disagreement.ts`). The response spares an early refresh, or
+ * tells the schedule that the token has expired.
  */
 
 import type { Clock } from "../../core/ports/clock.ts"
@@ -33,6 +36,8 @@ export class TimeRequest {
   readonly #options: TimeRequestOptions
   #requests = 0
   #nextMs = -Infinity
+  /** The requests are counted anew for each disagreement. */
+  #disputedMs = 0
 
   constructor(options: TimeRequestOptions) {
     this.#options = options
@@ -41,11 +46,24 @@ export class TimeRequest {
   /** Called when the log or the planner may have changed. Sets no timer. */
   update(): void {
     const { clock, owner, server } = this.#options
-    if (server.sure || owner.isOver || owner.isCatchingUp) return
-    if (this.#requests >= REQUESTS_MAX || clock.nowMs() < this.#nextMs || !this.#isWaiting()) return
+    if (server.disputedMs > this.#disputedMs) this.#requests = 0
+    this.#disputedMs = server.disputedMs
+    if (this.#isSettled() || owner.isOver || owner.isCatchingUp) return
+    if (this.#requests >= REQUESTS_MAX || clock.nowMs() < this.#nextMs) return
+    if (!this.#isTokenDisputed() && (server.sure || !this.#isWaiting())) return
     this.#requests += 1
     this.#nextMs = clock.nowMs() + TIMEOUT_MS
     this.#ask().catch((error: unknown) => owner.stop(error))
+  }
+
+  #isSettled(): boolean {
+    const { server } = this.#options
+    return server.sure && server.disputedMs === 0
+  }
+
+  #isTokenDisputed(): boolean {
+    const { loginRunner, server } = this.#options
+    return server.disputedMs > 0 && loginRunner.token() !== null
   }
 
   #isWaiting(): boolean {
@@ -62,10 +80,10 @@ export class TimeRequest {
     const { endpoint, log, loginRunner, owner, server, stateMachine } = this.#options
     const startedAt = server.read()
     const exchange = await endpoint()?.requestTime?.(TIMEOUT_MS)
-    if (owner.isOver || server.sure) return
+    if (owner.isOver || this.#isSettled()) return
     if (exchange != null) server.learn(exchange, startedAt)
-    log?.info("asked for the server's time after the machine's start", { known: server.sure })
-    if (!server.sure) return
+    log?.info("asked for the server's time", { known: this.#isSettled() })
+    if (!this.#isSettled()) return
     stateMachine.tokens.timeChanged()
     loginRunner.timeChanged()
     loginRunner.decide({ type: "wake" })

@@ -5,6 +5,7 @@
  * the same. For a pending wait, the member asks itself (`member/time/time-request.ts`).
  */
 
+import { remainingLifetimeMs } from "../../core/base/expiry.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
@@ -12,12 +13,7 @@ import type { Log } from "../../core/ports/log.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { requestServerTime } from "../../io/oauth/probe.ts"
 import { ServerClock } from "../../member/time/server-clock.ts"
-import {
-  isOfThisBoot,
-  type PersistedToken,
-  remainingLifetimeMs,
-  decryptCachedToken,
-} from "../profile/cached-token.ts"
+import { isOfThisBoot, type PersistedToken, decryptCachedToken } from "../profile/cached-token.ts"
 import { inspectProfile } from "../profile/inspect.ts"
 
 /** The longest wait for the server's time, in ms. */

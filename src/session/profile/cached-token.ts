@@ -15,7 +15,7 @@ import {
   profileDirectory,
   refuseWindowsShare,
 } from "../../io/machine/profile.ts"
-import type { Expiry } from "../../core/base/expiry.ts"
+import { type Expiry, remainingLifetimeMs } from "../../core/base/expiry.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { type Coordinator, type CurrentToken, tokenFor } from "../../core/ports/coordinator.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
@@ -256,20 +256,6 @@ export function encryptCachedToken(token: PersistedToken | null, sealed: AtRestC
 export function isOfThisBoot(kept: PersistedToken | null, clock: Pick<Clock, "bootId">): boolean {
   const boot = clock.bootId()
   return kept === null || boot === null || kept.boot === boot
-}
-
-/**
- * Returns how long a saved token is still valid, in ms. Two clocks are asked, and the shorter time
- * counts.
- *
- * One clock isn't enough. When the machine restarts, its uptime starts at 0, so a token that
- * expired at an uptime of two hours would seem valid for two more hours. When the wall clock is set
- * back by four hours, a token that expired three hours ago would seem valid again. If the result is
- * too low, the process asks the primary process, which knows the exact time.
- */
-export function remainingLifetimeMs(token: Expiry, clock: Clock): number {
-  const byWall = token.expiresAtMs - clock.wallMs()
-  return Math.min(byWall, token.endsAtUptimeMs - clock.uptimeMs())
 }
 
 /**

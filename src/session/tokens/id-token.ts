@@ -4,7 +4,7 @@
  */
 
 import { type QuorateError, retryableError, loginError } from "../../core/base/errors.ts"
-import { expiryDateMs } from "../../core/base/expiry.ts"
+import { expiryDateMs, remainingLifetimeMs } from "../../core/base/expiry.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import { isOlder } from "../../core/refresh/types.ts"
@@ -26,7 +26,7 @@ export function validIdToken(
 ): IdToken | null {
   const idToken = token?.idToken ?? null
   if (idToken === null) return null
-  const leftMs = idToken.endsAtUptimeMs - clock.uptimeMs()
+  const leftMs = remainingLifetimeMs(idToken, clock)
   if (leftMs <= 0 || leftMs < minTtlMs) return null
   return { idToken: idToken.text, expiresAt: expiryDateMs(idToken, clock) }
 }

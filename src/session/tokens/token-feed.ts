@@ -3,6 +3,7 @@
  * `token-renewal.ts` decides how many of these waits a call needs.
  */
 
+import { remainingLifetimeMs } from "../../core/base/expiry.ts"
 import type { QuorateError } from "../../core/base/errors.ts"
 import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
@@ -203,7 +204,7 @@ export class TokenFeed {
     // A gateway reports an expired token only in its status, without a `token` event.
     if (seen === null) return token.expiresAtMs <= clock.wallMs() ? token : null
     if (!isSameToken(token, seen)) return null
-    const leftMs = token.endsAtUptimeMs - clock.uptimeMs()
+    const leftMs = remainingLifetimeMs(token, clock)
     return bestTokenWhileRateLimited(token, leftMs, { ...call, force }, clock) && token
   }
 

@@ -4,6 +4,7 @@
  * refresh is made in each case, and then the call fails.
  */
 
+import { remainingLifetimeMs } from "../../core/base/expiry.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import {
   type Coordinator,
@@ -48,10 +49,11 @@ export class UnusableTokens {
       this.#hadNoAccessToken = true
       return true
     }
-    if (token.endsAtUptimeMs > this.#clock.uptimeMs()) return false
+    const leftMs = remainingLifetimeMs(token, this.#clock)
+    if (leftMs > 0) return false
     // A token that expired before the wait began doesn't count. It comes, for example, from a store
     // that has just become reachable.
-    if (token.endsAtUptimeMs <= this.#startedAtUptimeMs) return true
+    if (this.#clock.uptimeMs() + leftMs <= this.#startedAtUptimeMs) return true
     if (this.#hadExpiredToken) throw tokensAlreadyExpired()
     this.#hadExpiredToken = true
     return true

@@ -14,6 +14,7 @@ test.each([
   const clock = countingSleep({
     nowMs: () => nowMs,
     uptimeMs: () => nowMs + sleptMs,
+    wallMs: () => nowMs + sleptMs,
     timer(atMs, fire) {
       pending.set(fire, atMs)
       return () => void pending.delete(fire)

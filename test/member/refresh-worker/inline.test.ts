@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto"
 
+import { agedByJumps } from "../../../src/member/refresh-worker/send-request.ts"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import type { Exchange } from "../../../src/core/oauth/types.ts"
@@ -143,24 +144,40 @@ test("an attempt is not judged while its response may still come", async () => {
   expect(one.judge(KEY, "run.1")).toMatchObject({ type: "judged", record: { type: "answered" } })
 })
 
-test("a refresh worker whose machine slept while it connected does not send", async () => {
-  const one = worker(async (request, options) => {
-    clock.sleep()
-    scheduler.runFor(16_000)
-    clock.wake()
-    return answers(request, options)
-  })
+test.each(["sleep", "pause"] as const)(
+  "a refresh worker does not send after a %s while it connected",
+  async (stop) => {
+    const one = worker(async (request, options) => {
+      clock[stop]()
+      scheduler.runFor(16_000)
+      clock.wake()
+      return answers(request, options)
+    })
 
-  expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
-})
+    expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "unsent" })
+  },
+)
 
-test("a refresh worker sends although the wall clock was set while it connected", async () => {
+test("a refresh worker sends although the wall clock was set back while it connected", async () => {
   const one = worker(async (request, options) => {
-    clock.jumpWall(4 * 3_600_000)
+    clock.jumpWall(-4 * 3_600_000)
     return answers(request, options)
   })
 
   expect(await one.send(KEY, REQUEST)).toMatchObject({ type: "answered" })
+})
+
+test.each([
+  ["a pause since it was given", 60_000, 60_000, 60_000],
+  ["an earlier pause", 0, 60_000, 0],
+  ["a primary process with a wall clock of its own", 60_000, 0, 0],
+  ["a wall clock that was set back", -60_000, 60_000, 0],
+])("the age of an order after %s", (_, byWallMs, jumpedMs, ageMs) => {
+  const [atMs, atWallMs] = [clock.uptimeMs(), clock.wallMs() - byWallMs]
+
+  const aged = agedByJumps({ key: KEY, request: REQUEST, atMs, atWallMs }, clock, jumpedMs)
+
+  expect(atMs - aged.atMs).toBeCloseTo(ageMs, -1)
 })
 
 test("a pair is returned although the refresh worker's record of it could not be written", async () => {

@@ -11,7 +11,7 @@ test("a confirmation can't be made up", () => {
 
 test("a confirmation ages from its question, not from its response", async () => {
   let uptimeMs = 0
-  const confirmation = await Confirmation.ask({ uptimeMs: () => uptimeMs }, () => {
+  const confirmation = await Confirmation.ask({ uptimeMs: () => uptimeMs, wallMs: () => 0 }, () => {
     uptimeMs = CONFIRMATION_LIFE_MS
     return Promise.resolve(true)
   })
@@ -23,17 +23,25 @@ test("a confirmation ages from its question, not from its response", async () =>
 })
 
 test.each([
-  ["the lock's commit covers only its first attempt", 0, ["send", "confirm", "send"]],
-  ["a sleep voids the lock's commit", 60_000, ["confirm", "send", "confirm", "send"]],
-])("%s", async (_, sleepMs, expected) => {
+  ["the lock's commit covers only its first attempt", 0, 0, ["send", "confirm", "send"]],
+  ["a sleep voids the lock's commit", 60_000, 0, ["confirm", "send", "confirm", "send"]],
+  [
+    "a pause, which only the wall clock shows, voids it too",
+    0,
+    60_000,
+    ["confirm", "send", "confirm", "send"],
+  ],
+  ["a wall clock that is set back doesn't", 0, -60_000, ["send", "confirm", "send"]],
+])("%s", async (_, sleepMs, jumpMs, expected) => {
   const events: string[] = []
   let uptimeMs = 0
-  const clock = { uptimeMs: () => uptimeMs }
+  let wallMs = 0
+  const clock = { uptimeMs: () => uptimeMs, wallMs: () => wallMs }
   const lock = { number: 5, epoch: 1, generation: 1, doubt: null, proposal: "ours" }
   const parts = {
     clock,
     endpoint: () => ({ prepare: () => Promise.resolve({}) }),
-    server: { read: () => ({ uptimeMs }) },
+    server: { read: () => ({ uptimeMs, wallMs }) },
     stateMachine: {
       state: { pair: { epoch: 1, generation: 1, lineage: "parent" }, lock },
       secrets: { refreshSecret: () => ({ refreshToken: "token", refreshParameters: null }) },
@@ -60,6 +68,7 @@ test.each([
   }
   sender.recordProposal("ours")
   uptimeMs += sleepMs
+  wallMs += sleepMs + jumpMs
 
   await sender.send(lock as never, conditions)
   await sender.send(lock as never, conditions)

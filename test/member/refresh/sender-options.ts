@@ -15,7 +15,8 @@ export function senderOptions(
   if (!("spenders" in state)) Object.assign(state, { spenders: [] })
   const all = { ...parts, stateMachine: { ...parts.stateMachine, state, planned: () => state } }
   const alone = {
-    confirm: () => Confirmation.ask({ uptimeMs: () => 0 }, () => Promise.resolve(true)),
+    confirm: () =>
+      Confirmation.ask({ uptimeMs: () => 0, wallMs: () => 0 }, () => Promise.resolve(true)),
     fallback: "proof",
     hasLeader: () => false,
     hasStandby: () => false,

@@ -7,14 +7,14 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
-import { IpcClient } from "../../../src/member/remote/ipc-client.ts"
+import { IpcClient, isValid } from "../../../src/member/remote/ipc-client.ts"
 import type { CommandName } from "../../../src/core/ports/commands.ts"
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
 import { EXAMPLES } from "../../io/machine/command-examples.ts"
 import type { FakeMember } from "../../io/machine/fake-member.ts"
 import { linkTo, serveMember, TOKEN } from "../../io/machine/ipc-helpers.ts"
 
-async function guest(): Promise<{
+async function guest(clock = systemClock): Promise<{
   readonly coordinator: Coordinator
   readonly member: FakeMember
 }> {
@@ -22,7 +22,7 @@ async function guest(): Promise<{
   const link = await linkTo(path)
   const coordinator = new IpcClient({
     link,
-    clock: systemClock,
+    clock,
     lost: () => {},
     successor: () => {},
   })
@@ -69,6 +69,24 @@ test.each(["removed", "no_quorum", "x".repeat(300), undefined])(
 async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await nextLoopPass()
 }
+
+test("an IPC client with a wall clock of its own accepts the token, and hears of a shorter life", async () => {
+  const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + 86_400_000 }
+  const { coordinator, member } = await guest(clock)
+  const valid: boolean[] = []
+  coordinator.subscribe((event) => {
+    if (event.type === "token") valid.push(isValid(event.token, clock))
+  })
+
+  for (const [at, leftMs] of [3_600_000, -1].entries()) {
+    const expiry = { expiresAtMs: Date.now() + leftMs, endsAtUptimeMs: clock.uptimeMs() + leftMs }
+    member.current = { ...TOKEN, ...expiry }
+    member.tell({ type: "token", token: member.current })
+    await vi.waitUntil(() => valid.length > at, 20_000)
+  }
+
+  expect(valid).toEqual([true, false])
+})
 
 // Thirty IPC clients that wait for one refresh share the processor with the primary process and its
 // refresh worker.
@@ -151,7 +169,7 @@ test("many callers of an IPC client share one look at the storage witness, and g
   await Promise.all(Array.from({ length: 50 }, async () => coordinator.catchUp()))
 
   expect(catchUp).toHaveBeenCalledOnce()
-  expect(coordinator.token()).toEqual(TOKEN)
+  expect(coordinator.token()).toEqual({ ...TOKEN, expiresAtMs: expect.any(Number) })
 })
 
 test("an IPC client has the confirmed state when the confirmation returns, or gets its error", async () => {
@@ -160,7 +178,7 @@ test("an IPC client has the confirmed state when the confirmation returns, or ge
   Object.assign(member, { confirmState })
 
   expect(await coordinator.confirmState()).toBe(true)
-  expect(coordinator.token()).toEqual(TOKEN)
+  expect(coordinator.token()).toEqual({ ...TOKEN, expiresAtMs: expect.any(Number) })
   confirmState.mockRejectedValue(new QuorateError("NO_QUORUM", "retryable", "too few"))
   await expect(coordinator.confirmState()).rejects.toMatchObject({ code: "NO_QUORUM" })
 })

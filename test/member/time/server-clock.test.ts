@@ -388,3 +388,33 @@ test("a clock that is set right after a reboot shows the end of a token that was
 
   expect(server.nowMs() - issuedAtMs).toBeGreaterThan(2 * HOUR)
 })
+
+test("a peer's later time shortens a token's life until the server refutes it, and then no more", () => {
+  const { clock, open, scheduler } = machine(0)
+  const server = open()
+  const learn = (): void =>
+    server.learn(answer(START + scheduler.nowMs, clock.wallMs()), server.read())
+  const hear = (): boolean => server.acceptPeerTime(START + scheduler.nowMs + HOUR)
+  learn()
+  const issuedAtMs = server.nowMs() - MINUTE
+
+  expect(hear()).toBe(true)
+  expect(server.issuedBy(issuedAtMs, true)).toBe(issuedAtMs - HOUR)
+  learn()
+
+  expect(hear()).toBe(false)
+  expect(server.issuedBy(issuedAtMs, true)).toBe(issuedAtMs)
+})
+
+test("small jumps of the wall clock add up, also between processes", () => {
+  const { clock, open } = machine(0)
+  open().save()
+
+  const disputedMs = [1, 2, 3].map(() => {
+    clock.jumpWall(4_000)
+    open().save()
+    return open().disputedMs
+  })
+
+  expect(disputedMs).toEqual([0, 0, 12_000])
+})

@@ -45,17 +45,29 @@ test.each([true, false])(
   },
 )
 
-test("a jump of the wall clock or a long wait is not taken for a sleep", () => {
+test("a small or backward jump of the wall clock, or a long wait, is not taken for a sleep", () => {
   const { own, scheduler, seen, watch } = machine(false)
   watch.clock.timer(HOUR, () => seen.push("fired"))
 
-  for (const jump of [4 * HOUR, -8 * HOUR]) {
+  for (const jump of [5_000, -8 * HOUR]) {
     own.jumpWall(jump)
     scheduler.runFor(HOUR / 2)
     watch.check()
   }
 
   expect(seen).toEqual(["fired"])
+})
+
+test("the pause of a virtual machine is noticed once, by its wall clock", () => {
+  const { own, scheduler, seen, watch } = machine(false)
+
+  own.pause()
+  scheduler.runFor(HOUR)
+  own.wake()
+  watch.check()
+  watch.check()
+
+  expect(seen).toEqual(["slept"])
 })
 
 test("a timer fires at its time, and not after it was cancelled", () => {

@@ -330,7 +330,7 @@ test.each([
     const status = { ...member(token).status(), stage, cause }
 
     scheduler.runFor(999)
-    clock.jumpWall(4 * 3_600_000)
+    clock.jumpWall(-4 * 3_600_000)
     const expiresAt = clock.wallMs() + 1
     expect(statusNow({ status, token }, clock, null)).toEqual({ ...status, expiresAt })
     scheduler.runFor(1)

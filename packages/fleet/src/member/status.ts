@@ -4,7 +4,7 @@
  */
 
 import { isQuorateError } from "#base/errors"
-import { withCorrectedIssueDate } from "#internal/core/refresh/issue-date"
+import { withShortestLife } from "#internal/core/refresh/issue-date"
 import type { ClusterStatus, CurrentToken } from "#internal/core/ports/coordinator"
 import type { RefreshWorker } from "#internal/core/ports/refresh-worker"
 import {
@@ -40,10 +40,7 @@ export function stageInputOf(view: FleetView): StageInput {
   const away = (isQuorateError(trouble) && AWAY[trouble.code]) || "store_unreachable"
   return {
     ...loginStage(view),
-    state: withCorrectedIssueDate(
-      { ...state, pair: planner.uncommittedPair ?? state.pair },
-      view.at,
-    ),
+    state: withShortestLife({ ...state, pair: planner.uncommittedPair ?? state.pair }, view.at),
     quorum: isReached,
     ...(trouble !== null && { causeWithoutQuorum: away }),
     caughtUp: isRead,

@@ -231,12 +231,11 @@ export class RetryTimes {
   lock({ auditLog, lock }: ClusterState, at: ClockReadings): LockWithGiveUpTime | null {
     if (lock === null || lock.doubt === null) return lock
     const { doubtMs, failureMs } = this.#heard
-    const { now, uptime = now, wall } = at
-    const sent = this.#sent?.lock === lock.number ? this.#sent : null
+    const sentMs = this.#sent?.lock === lock.number ? this.#sent.uptimeMs : null
     const doubt = {
       ...lock.doubt,
       sinceMs: correctedTime(lock.doubt.sinceMs, doubtMs, at),
-      sentAtMs: sent && wall - (uptime - sent.uptimeMs),
+      sentAtMs: requestDateMs(sentMs, at),
     }
     const reportedMs = attemptEndTimes(auditLog).at(-1) ?? lock.doubt.sinceMs
     return { ...lock, doubt, givenUpMs: correctedTime(reportedMs, failureMs, at) }
@@ -248,6 +247,15 @@ export class RetryTimes {
     const fromMs = replaceableAtMs({ ...state, lock: this.lock(state, at) }, openSinceMs)
     return fromMs === null ? Infinity : at.now + (fromMs - at.wall)
   }
+}
+
+/**
+ * Returns when a request left at that uptime, by the server's time. Null if that is unknown, as it
+ * is after a forward jump of the wall clock. Its grace period then counts as over.
+ */
+export function requestDateMs(uptimeMs: number | null, at: ClockReadings): number | null {
+  if (uptimeMs === null || uptimeMs <= (at.jumpedAtUptimeMs ?? -Infinity)) return null
+  return at.wall - ((at.uptime ?? at.now) - uptimeMs)
 }
 
 /**

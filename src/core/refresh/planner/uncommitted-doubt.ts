@@ -7,6 +7,7 @@ import { rankOfSends } from "../send-count.ts"
 import { doubtOf } from "../state/apply.ts"
 import type { ClockReadings, LockNumber, RefreshLock, Report, ReportEntry } from "../types.ts"
 import type { LockWithGiveUpTime } from "./resend-rules.ts"
+import { requestDateMs } from "./retry-times.ts"
 
 /** Its times are in uptime, because the server's time may be corrected. */
 interface OwnReport {
@@ -40,7 +41,7 @@ export class UncommittedDoubt {
     const bootMs = at.wall - (at.uptime ?? at.now)
     return this.#reports.reduce((known, { endedMs, lock, report, sentMs }) => {
       if (lock !== known.number || isInLog(report, known)) return known
-      const times = { atMs: bootMs + endedMs, sentAtMs: sentMs === null ? null : bootMs + sentMs }
+      const times = { atMs: bootMs + endedMs, sentAtMs: requestDateMs(sentMs, at) }
       return { ...known, doubt: doubtOf(known, { ...report, ...times }), givenUpMs: times.atMs }
     }, logged)
   }
