@@ -12,6 +12,7 @@ import {
   loginDirectory,
   resolveUserPath,
 } from "#internal/io/machine/profile"
+import { expandProfilePath } from "#internal/io/machine/profile-path"
 import { packageVersion } from "#internal/io/machine/version"
 import type { Context } from "./context.ts"
 import { cliUsageError } from "./failure.ts"
@@ -203,7 +204,7 @@ function profileOf(options: StoreChoice): string {
   const environment = process.env["QUORATE_PROFILE"] ?? ""
   const path = options.profile ?? (environment === "" ? defaultProfileDirectory() : environment)
   if (path === "") throw cliUsageError("--profile must be the path of a directory")
-  return resolveUserPath(path)
+  return resolveUserPath(expandProfilePath(path))
 }
 
 /** A URL that is pasted between quotes often brings a space or a line break along. */

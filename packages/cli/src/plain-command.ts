@@ -9,6 +9,7 @@ import {
   loginDirectory,
   resolveUserPath,
 } from "#internal/io/machine/profile"
+import { expandProfilePath } from "#internal/io/machine/profile-path"
 import type { CredentialOptions } from "./commands/basic/credential.ts"
 import type { TokenOptions } from "./commands/basic/token.ts"
 
@@ -97,7 +98,8 @@ export function parseFastPathCommand(argv: readonly string[]): FastPathCommand |
 
 function profileOf(account: string | null, profile: string | undefined): string | null {
   if (account === null) {
-    return resolveUserPath(profile ?? (process.env["QUORATE_PROFILE"] || defaultProfileDirectory()))
+    const path = profile ?? (process.env["QUORATE_PROFILE"] || defaultProfileDirectory())
+    return resolveUserPath(expandProfilePath(path))
   }
   // `--account` excludes `--profile` and `QUORATE_KEY`. The full parser tells the user why.
   if (profile !== undefined || process.env["QUORATE_KEY"]) return null

@@ -14,6 +14,7 @@ import { fingerprint } from "../../io/crypto/member-key.ts"
 import { looksLikeCode, parseCode } from "../../io/crypto/short-code.ts"
 import { parseTicket } from "../../io/crypto/ticket.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
+import { withProfilePath } from "../../io/machine/profile-path.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { asMultiaddr } from "../../io/wire/options/typed-address.ts"
@@ -31,7 +32,8 @@ import { prepareJoin } from "./prepare-join.ts"
 const attempts = new Map<string, Promise<Joined>>()
 
 /** See `session/open.ts`. After a double click, the second call waits for the first. */
-export async function joinCluster(options: JoinClusterOptions): Promise<Joined> {
+export async function joinCluster(given: JoinClusterOptions): Promise<Joined> {
+  const options = withProfilePath(given)
   const { signal } = options
   const path = resolve(checkProfileOption(options))
   for (let first = attempts.get(path); first !== undefined; first = attempts.get(path)) {
@@ -48,7 +50,8 @@ export async function joinCluster(options: JoinClusterOptions): Promise<Joined> 
  * `joinCluster` with `ifNeeded`. Applications call it at each start with whatever ticket they have,
  * so an unusable one is no error for a profile that can be opened.
  */
-export async function joinIfNeeded(options: JoinClusterOptions): Promise<Joined | null> {
+export async function joinIfNeeded(given: JoinClusterOptions): Promise<Joined | null> {
+  const options = withProfilePath(given)
   if (!hasCluster(options)) return joinCluster(options)
   if (!mayBeUsable(options.ticket) || hasJoinedWith(options)) return null
   // A code doesn't say when it expires, so an old one would make each start wait for the others.

@@ -6,6 +6,7 @@ import { isQuorateError } from "../../core/base/errors.ts"
 import { looksLikeCode } from "../../io/crypto/short-code.ts"
 import { parseTicket } from "../../io/crypto/ticket.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
+import { withProfilePath } from "../../io/machine/profile-path.ts"
 import { parseSessionOptions } from "../../io/wire/options/session.ts"
 import { parseOriginsOption } from "../check-options.ts"
 import { openSession } from "../process/open-profile.ts"
@@ -27,7 +28,8 @@ const OTHER_PROCESS_MS = 5_000
 const RETRY_MS = 100
 
 /** See `session/open.ts`. */
-export async function openWithTicket(options: SessionOptions, ticket: string): Promise<Session> {
+export async function openWithTicket(given: SessionOptions, ticket: string): Promise<Session> {
+  const options = withProfilePath(given)
   // A ticket works only once, so it isn't used for options that can't be opened.
   parseSessionOptions(options)
   parseOriginsOption(options)

@@ -12,6 +12,7 @@ import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Capability } from "../../core/refresh/types.ts"
 import { endCommitter, hasCommitter } from "../../io/machine/committer-files.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../io/machine/profile.ts"
+import { withProfilePath } from "../../io/machine/profile-path.ts"
 import type { Newcomer } from "../../core/ports/commands.ts"
 import type { AtRestCipher, Identity } from "../../core/ports/crypto.ts"
 import type { BlobName } from "../../core/ports/storage.ts"
@@ -94,7 +95,7 @@ export interface Joining extends Closable {
  * @throws QuorateError `ALREADY_INITIALIZED` if something would be lost; `HOST_BUSY`; kind `store`.
  */
 export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array): Promise<Joining> {
-  const { capability = "full", listen, ...rest } = options
+  const { capability = "full", listen, ...rest } = withProfilePath(options)
   const settings = parseSessionOptions({ ...rest, cluster: { listen } })
   const directory = openProfileDirectory(settings.profile)
   refuseIfInUse(directory)

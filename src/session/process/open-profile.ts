@@ -20,6 +20,7 @@ import { systemClock } from "../../io/machine/clock.ts"
 import { openLog } from "../../io/machine/log.ts"
 import { keyLocation } from "../../io/machine/keys/profile-key.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../io/machine/profile.ts"
+import { withProfilePath } from "../../io/machine/profile-path.ts"
 import { packageVersion } from "../../io/machine/version.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
@@ -99,9 +100,10 @@ export interface OpeningChoices {
 
 /** See `session/open.ts`. */
 export async function openSession(
-  options: SessionOptions,
+  given: SessionOptions,
   choices: OpeningChoices = {},
 ): Promise<Session> {
+  const options = withProfilePath(given)
   const profile = checkProfileOption(options)
   const about = keyOptions(options)
   about.signal?.throwIfAborted()
