@@ -8,6 +8,9 @@ import { readdirSync, readFileSync } from "node:fs"
 
 import { findProcessesWithFileOpen } from "../src/io/machine/lock-holder.ts"
 
+/** Windows doesn't say which processes have a file open. */
+export const FINDS_SERVANTS: boolean = process.platform !== "win32"
+
 /**
  * Returns the processes that have `program` in their command line, with everything that the system
  * shows about each.

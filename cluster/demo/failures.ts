@@ -4,7 +4,7 @@
  */
 
 import type { AuthorizationServer } from "../authorization-server/start.ts"
-import { endProcess, servantsOf } from "../processes.ts"
+import { endProcess, FINDS_SERVANTS, servantsOf } from "../processes.ts"
 import type { Member } from "../harness/child.ts"
 import { attempts } from "../harness/journals.ts"
 import { leaderOf, requestCount, type Scene, SOON_MS, tokenOf } from "./scenes.ts"
@@ -28,6 +28,10 @@ export async function holderDies(scene: Scene): Promise<void> {
   const { server } = world.account
   if (server === null) {
     story.tell("Skipped: an external server can't be made to delay its response.")
+    return
+  }
+  if (!FINDS_SERVANTS) {
+    story.tell("Skipped: on Windows, the demo can't find a member's refresh worker to kill it.")
     return
   }
   const leader = await leaderOf(scene)

@@ -11,8 +11,9 @@ import { DemoActivityLog } from "./web/activity-log.ts"
 import { Dashboard, type DashboardDataSource } from "../../packages/gateway/src/dashboard/server.ts"
 import { DashboardLog } from "./web/log.ts"
 import { demoFiles, LOOPBACK, servePage } from "../page-server.ts"
+import { CAN_FREEZE } from "../harness/child.ts"
 import type { Account } from "./account.ts"
-import { Playground } from "./web/playground.ts"
+import { CANNOT_FREEZE, Playground } from "./web/playground.ts"
 import { parseOrder } from "./web/order.ts"
 import { pictureOf, type Watched } from "./web/view.ts"
 
@@ -63,6 +64,7 @@ export async function playInBrowser(given: Account, play: Play): Promise<void> {
     for (const tell of listeners) tell()
   }
   say(`Starting ${names.length} members and logging in. They become voters after ten seconds...\n`)
+  if (!CAN_FREEZE) say(`Skipped: ${CANNOT_FREEZE}.\n`)
   const playground = await Playground.open(account, names, {
     changed,
     did: (what, who) => activity.addNews(what, Date.now(), { who, ours: true }),

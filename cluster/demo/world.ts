@@ -259,7 +259,8 @@ export class World {
     const ending = this.members.map((one) => (how === "now" ? one.kill() : one.close()))
     await Promise.allSettled(ending)
     await Promise.allSettled([this.#links.close(), this.account.close()])
-    await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 })
+    // Windows can't delete the files that a refresh worker still has open.
+    await rm(this.#folder, { recursive: true, force: true, maxRetries: 20 }).catch(() => {})
   }
 
   #watch(member: Member): void {

@@ -13,6 +13,9 @@ const STDERR_CHARACTERS_MAX = 2_000
 /** If a member doesn't close within this time, it is killed. */
 const CLOSE_MS = 2_000
 
+/** Windows has no signals that stop and continue a process. */
+export const CAN_FREEZE: boolean = process.platform !== "win32"
+
 /** The member rejected a request. */
 export class RefusalError extends Error {
   readonly code: string
@@ -144,8 +147,9 @@ export class Member {
     await closed
   }
 
+  /** Does nothing unless {@link CAN_FREEZE}. */
   signal(name: "SIGSTOP" | "SIGCONT"): void {
-    this.#process?.kill(name)
+    if (CAN_FREEZE) this.#process?.kill(name)
   }
 
   /** Lets the member close its session. Kills it if that takes too long. */

@@ -8,7 +8,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import type { AuthorizationServer } from "../../authorization-server/start.ts"
 import type { Account } from "../account.ts"
-import type { Member } from "../../harness/child.ts"
+import { CAN_FREEZE, type Member } from "../../harness/child.ts"
 import { World } from "../world.ts"
 import type { Harm, Order } from "./picture.ts"
 
@@ -19,6 +19,9 @@ const SHORT_LIFE_SECONDS = 10
 const LOOK_MS = 100
 /** How long an action may wait, in ms. */
 const PATIENCE_MS = 20_000
+
+export const CANNOT_FREEZE =
+  "Freeze and Suspend need the signal SIGSTOP, which Windows doesn't have"
 
 export interface PlaygroundEvents {
   readonly changed: () => void
@@ -121,6 +124,8 @@ export class Playground {
     const harm = this.#harmed.get(name)
     if (what === "undo") return this.#undo(member, harm)
     if (harm !== undefined) throw new QuorateError("USAGE", "usage", `${name} is ${harm}`)
+    if (!CAN_FREEZE && (what === "freeze" || what === "sleep"))
+      throw new QuorateError("USAGE", "usage", CANNOT_FREEZE)
     switch (what) {
       case "ask":
         this.#did("asked", name)

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { text } from "node:stream/consumers"
 import { fileURLToPath } from "node:url"
 
-import { expect, onTestFinished, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 import { filesLeft } from "./left.ts"
 import { removeFolder } from "../../helpers/folders.ts"
 
@@ -27,7 +27,10 @@ interface Report {
  * Starts the demonstration with a temporary directory of its own, so that the test can see what is
  * left there.
  */
-function demo(...args: readonly string[]): {
+function demo(
+  args: readonly string[],
+  nodeOptions: readonly string[] = [],
+): {
   readonly child: ReturnType<typeof spawn>
   readonly stdout: Promise<string>
   readonly stderr: Promise<string>
@@ -35,7 +38,7 @@ function demo(...args: readonly string[]): {
   readonly temporary: string
 } {
   const temporary = mkdtempSync(join(tmpdir(), "demo-"))
-  const child = spawn(process.execPath, [DEMO, ...args], {
+  const child = spawn(process.execPath, [...nodeOptions, DEMO, ...args], {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, TMPDIR: temporary, TEMP: temporary, TMP: temporary },
   })
@@ -52,7 +55,7 @@ test(
   "the demonstration passes all its checks, including the local fallback",
   { tags: "full" },
   async () => {
-    const { stdout, stderr, exit, temporary } = demo("--json")
+    const { stdout, stderr, exit, temporary } = demo(["--json"])
 
     const [[code], out, err] = await Promise.all([exit, stdout, stderr])
 
@@ -83,7 +86,7 @@ test(
 )
 
 test("an interrupted demonstration leaves nothing behind", { tags: "full" }, async () => {
-  const { child, exit, temporary, stdout } = demo()
+  const { child, exit, temporary, stdout } = demo([])
   const started = new Promise<readonly number[]>((resolve) => {
     let told = ""
     child.stdout?.on("data", (chunk: Buffer) => {
@@ -101,5 +104,46 @@ test("an interrupted demonstration leaves nothing behind", { tags: "full" }, asy
   expect(await stdout).toContain("interrupted")
   expect(pids).toHaveLength(3)
   for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow("ESRCH")
+  expect(filesLeft(temporary)).toEqual([])
+})
+
+/** Only the demonstration's own process takes itself for one on Windows. Its members don't. */
+const AS_WINDOWS = [
+  "--import",
+  `data:text/javascript,${encodeURIComponent(`
+    import { ChildProcess } from "node:child_process"
+    Object.defineProperty(process, "platform", { value: "win32" })
+    const { kill } = ChildProcess.prototype
+    ChildProcess.prototype.kill = function (signal) {
+      if (signal === "SIGSTOP" || signal === "SIGCONT") throw new Error("Unknown signal: " + signal)
+      return kill.call(this, signal)
+    }`)}`,
+]
+
+test("on Windows the demonstration says which scene it skips", { tags: "full" }, async () => {
+  const { exit, stdout } = demo([], AS_WINDOWS)
+
+  expect(await stdout).toMatch(/4\. Crash during[^]*Skipped: on Windows[^]*5\. Leader crash/)
+  expect(await exit).toEqual([0, null])
+})
+
+test("on Windows the page refuses to freeze, and ends properly", { tags: "full" }, async () => {
+  const { child, exit, stdout, temporary } = demo(["--web"], AS_WINDOWS)
+  let told = ""
+  child.stdout?.on("data", (chunk: Buffer) => (told += chunk.toString()))
+  const url = await vi.waitFor(() => new URL(/http\S+/.exec(told)?.[0] ?? ""), { timeout: 180_000 })
+
+  for (const what of ["freeze", "sleep"]) {
+    const response = await fetch(`${url.origin}/dashboard/do`, {
+      method: "POST",
+      headers: { authorization: `Bearer ${url.hash.slice(1)}` },
+      body: JSON.stringify({ do: what, who: "laptop" }),
+    })
+    expect(await response.text()).toContain("which Windows doesn't have")
+  }
+  child.kill("SIGINT")
+
+  expect(await exit).toEqual([130, null])
+  expect(await stdout).toContain("Skipped: Freeze and Suspend")
   expect(filesLeft(temporary)).toEqual([])
 })
