@@ -105,7 +105,10 @@ function linkCommand(): void {
   if (process.platform !== "win32") return symlinkSync("../../scripts/quorate.sh", command)
   // Otherwise PowerShell would use the `.ps1` file.
   rmSync(`${command}.ps1`, { force: true })
-  writeFileSync(`${command}.cmd`, `@node "${join(ROOT, "packages/cli/src/entry.ts")}" %*\r\n`)
+  const entry = join(ROOT, "packages/cli/src/entry.ts")
+  writeFileSync(`${command}.cmd`, `@node "${entry}" %*\r\n`)
+  // Git Bash runs only the file without an extension.
+  writeFileSync(command, `#!/bin/sh\nexec node "${entry.replaceAll("\\", "/")}" "$@"\n`)
 }
 
 async function makePackage(isForced: boolean): Promise<void> {
