@@ -8,6 +8,8 @@ import { spawn } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 
+import { isNodeMissing, NODE_PROBLEM } from "./node/problem.mjs"
+
 /** The build, with which each installation ends, copies the lock file. */
 const BUILT_OF = "dist/checkout/package-lock.json"
 const LOOK_MS = 500
@@ -22,13 +24,29 @@ const isInstalled =
   existsSync("node_modules/.package-lock.json") &&
   existsSync(BUILT_OF) &&
   readFileSync(BUILT_OF).equals(readFileSync("package-lock.json"))
-if (isInstalled) run("node scripts/build.ts", "inherit")
+if (isInstalled && isNodeMissing()) fail(NODE_PROBLEM)
+else if (isInstalled) run("node scripts/build.ts", "inherit")
 else {
   process.stdout.write("Setting up this checkout, once. It takes some minutes.\n")
   const progress = showProgress()
   const npm = run("npm install --no-progress --loglevel=http", "pipe")
-  createInterface({ input: npm.stderr }).on("line", (line) => progress.read(line))
-  npm.on("close", () => progress.stop())
+  const errors = []
+  createInterface({ input: npm.stderr }).on("line", (line) => {
+    if (line.startsWith("npm http")) progress.lookedUp()
+    // Most warnings are about Node, which npm installs as well.
+    else if (!/^npm (?:warn|notice)/i.test(line)) errors.push(`${line}\n`)
+  })
+  npm.on("close", () => {
+    progress.stop()
+    // If npm couldn't install the other packages either, its own errors say why.
+    if (existsSync("node_modules/esbuild") && isNodeMissing()) fail(NODE_PROBLEM)
+    else process.stderr.write(errors.join(""))
+  })
+}
+
+function fail(line) {
+  process.stderr.write(`${line}\n`)
+  process.exitCode = 1
 }
 
 /**
@@ -48,7 +66,7 @@ function showProgress() {
   const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"))
   // Optional packages may be for another system, and links are no packages.
   const files = Object.entries(packages)
-    .filter(([path, { link, optional }]) => path !== "" && !link && !optional)
+    .filter(([path, { link, optional }]) => path.startsWith("node_modules/") && !link && !optional)
     .map(([path]) => `${path}/package.json`)
   const { isTTY } = process.stdout
   let lookedUp = 0
@@ -73,11 +91,8 @@ function showProgress() {
   }
   const timer = setInterval(show, LOOK_MS)
   return {
-    /** Only errors of npm are shown. Most warnings are about Node, which npm installs as well. */
-    read(line) {
-      if (line.startsWith("npm http")) lookedUp += 1
-      else if (!/^npm (?:warn|notice)/i.test(line))
-        process.stderr.write(`${isTTY ? "\r" : ""}${line}\n`)
+    lookedUp() {
+      lookedUp += 1
     },
     stop() {
       clearInterval(timer)

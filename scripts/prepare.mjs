@@ -9,6 +9,8 @@
 
 import { existsSync } from "node:fs"
 
+import { NODE_PROBLEM } from "./node/problem.mjs"
+
 const { NODE_ENV, npm_config_dry_run, npm_config_package_lock_only } = process.env
 // npm sets NODE_ENV for `--omit=dev`.
 const isOmitted =
@@ -16,13 +18,14 @@ const isOmitted =
 
 if (!existsSync("node_modules/esbuild")) {
   if (isOmitted) process.stderr.write("quorate isn't built without its development packages.\n")
-  else fail("its development packages are missing")
+  else
+    fail(
+      `quorate can't be built: its development packages are missing. Run \`npm install\` in ${process.cwd()}`,
+    )
 } else if (process.features.typescript) await import("./build.ts")
-else fail(`Node ${process.versions.node} is too old, and the package \`node\` isn't installed`)
+else fail(NODE_PROBLEM)
 
-function fail(cause) {
-  process.stderr.write(
-    `quorate can't be built: ${cause}. Run \`npm install\` in ${process.cwd()}\n`,
-  )
+function fail(line) {
+  process.stderr.write(`${line}\n`)
   process.exitCode = 1
 }

@@ -3,6 +3,8 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
+import lock from "../package-lock.json" with { type: "json" }
+
 interface Locked {
   readonly integrity?: string
   readonly link?: boolean
@@ -14,7 +16,9 @@ test("every package is pinned by its hash, and Node alone may run a script when 
     JSON.parse(readFileSync(join(import.meta.dirname, "..", name), "utf8"))
   const { packages } = read("package-lock.json") as { packages: Record<string, Locked> }
   const { allowScripts } = read("package.json") as { allowScripts: Record<string, boolean> }
-  const installed = Object.entries(packages).filter(([path, { link }]) => path !== "" && !link)
+  const installed = Object.entries(packages).filter(
+    ([path, { link }]) => path.includes("node_modules/") && !link,
+  )
   const wantScripts = installed
     .filter(([, { hasInstallScript }]) => hasInstallScript === true)
     .map(([path]) => path.replace(/^.*node_modules\//, ""))
@@ -24,4 +28,8 @@ test("every package is pinned by its hash, and Node alone may run a script when 
   ).toEqual([])
   expect(wantScripts.filter((name) => allowScripts[name] === undefined)).toEqual([])
   expect(Object.keys(allowScripts).filter((name) => allowScripts[name])).toEqual(["node"])
+})
+
+test("the scripts find the checkout's Node, but an installation doesn't depend on it", () => {
+  expect(lock.packages["node_modules/node"]).toMatchObject({ dev: true, optional: true })
 })

@@ -7,10 +7,10 @@ import { execFileSync, execSync } from "node:child_process"
 import { copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import packageJson from "../../package.json" with { type: "json" }
+import pinned from "../node/package.json" with { type: "json" }
 import { ROOT } from "../../cluster/programs.ts"
 
-const VERSION = packageJson.devDependencies.node
+const VERSION = pinned.optionalDependencies.node
 const { arch, platform } = process
 
 /**
@@ -21,6 +21,10 @@ const { arch, platform } = process
 export function bareNode(directory: string): string {
   const name = platform === "win32" ? "node.exe" : "node"
   const installed = join(ROOT, "node_modules/node/bin", name)
+  if (!existsSync(installed))
+    throw new Error(
+      `the executable needs Node ${VERSION} from npm, which wasn't installed for ${platform}-${arch}`,
+    )
   const copy = join(directory, name)
   if (platform === "linux") writeFileSync(copy, withoutSymbols(readFileSync(installed)))
   else copyFileSync(installed, copy)

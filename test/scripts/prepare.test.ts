@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process"
-import { copyFileSync, mkdirSync, writeFileSync } from "node:fs"
+import { copyFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
@@ -14,6 +14,9 @@ function prepare(build: string, hasTools: boolean, NODE_ENV = "") {
   if (hasTools) mkdirSync(join(cwd, "node_modules/esbuild"), { recursive: true })
   const script = "scripts/prepare.mjs"
   copyFileSync(join(import.meta.dirname, "../..", script), join(cwd, script))
+  cpSync(join(import.meta.dirname, "../../scripts/node"), join(cwd, "scripts/node"), {
+    recursive: true,
+  })
   writeFileSync(join(cwd, "scripts/build.ts"), build)
   const command = packageJson.scripts.postprepare.replace("node", () => `"${process.execPath}"`)
   const env = { ...process.env, NODE_ENV }

@@ -1,0 +1,54 @@
+import { spawnSync } from "node:child_process"
+import { cpSync, mkdirSync, writeFileSync } from "node:fs"
+import { delimiter, dirname, join } from "node:path"
+
+import { expect, test } from "vitest"
+
+import { ROOT } from "../../cluster/programs.ts"
+import pinned from "../../scripts/node/package.json" with { type: "json" }
+import { isPosix } from "../helpers/portable.ts"
+import { testDirectory } from "../io/storage/directory.ts"
+
+const PACKAGES =
+  "mkdir -p node_modules/esbuild dist/checkout; touch node_modules/.package-lock.json"
+const NODE = "mkdir -p node_modules/node/bin; touch node_modules/node/bin/node"
+const BUILD = "cp package-lock.json dist/checkout"
+const ONE_LINE = /^Install Node [\d.]+ or newer from nodejs\.org: this is Node [^\n]+\n$/
+
+/** Returns what `npm start` does first, in a new checkout whose `npm install` is this script. */
+function checkout(npm: string): (version: string) => { status: number | null; stderr: string } {
+  const cwd = testDirectory()
+  for (const part of ["scripts/install.mjs", "scripts/node", "package-lock.json"])
+    cpSync(join(ROOT, part), join(cwd, part), { recursive: true })
+  writeFileSync(join(cwd, "scripts/build.ts"), "")
+  mkdirSync(join(cwd, "bin"))
+  writeFileSync(join(cwd, "bin/npm"), `#!/bin/sh\n${npm}\n`, { mode: 0o700 })
+  const PATH = [join(cwd, "bin"), dirname(process.execPath), process.env["PATH"]].join(delimiter)
+  return (version) => {
+    const old = `Object.defineProperty(process.versions, "node", { value: "${version}" })`
+    const args = ["--import", `data:text/javascript,${old}`, "scripts/install.mjs"]
+    return spawnSync(process.execPath, args, { cwd, env: { PATH }, encoding: "utf8" })
+  }
+}
+
+test.runIf(isPosix)("an old Node is enough if npm installs the checkout's own", () => {
+  const start = checkout(`${PACKAGES}; ${NODE}; ${BUILD}`)
+
+  expect(start("20.0.0")).toMatchObject({ status: 0, stderr: "" })
+})
+
+test.runIf(isPosix)("without the checkout's own Node, the system's must be new enough", () => {
+  const start = checkout(`${PACKAGES}; ${BUILD}`)
+
+  for (const version of ["22.19.0", "24.3.0"])
+    expect(start(version)).toMatchObject({ status: 1, stderr: expect.stringMatching(ONE_LINE) })
+  for (const version of [pinned.optionalDependencies.node, "100.0.0"])
+    expect(start(version)).toMatchObject({ status: 0, stderr: "" })
+})
+
+test.runIf(isPosix)("npm's errors are shown, unless an old Node explains them", () => {
+  const fails = "echo npm error why >&2; exit 1"
+
+  expect(checkout(fails)("20.0.0")).toMatchObject({ status: 1, stderr: "npm error why\n" })
+  expect(checkout(`${PACKAGES}; ${fails}`)("20.0.0").stderr).toMatch(ONE_LINE)
+})
