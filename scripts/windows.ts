@@ -1,7 +1,8 @@
 /**
- * `npm run windows`: runs the tests that `.github/workflows/ci.yml` runs on Windows, with Windows'
- * own Node under Wine. Arguments choose tests, as for Vitest: `npm run windows -- test/io/machine`.
- * Needs Debian's `wine`. The first run installs everything in `WINEPREFIX`.
+ * `npm run windows`: runs the tests and the trial that `.github/workflows/ci.yml` runs on Windows,
+ * with Windows' own Node under Wine. Arguments choose tests, as for Vitest:
+ * `npm run windows -- test/io/machine`. Needs Debian's `wine`. The first run installs everything in
+ * `WINEPREFIX`.
  */
 
 import { readFileSync } from "node:fs"
@@ -24,7 +25,8 @@ function runsOfCi(): readonly (readonly string[])[] {
 
 const USAGE = `usage: npm run windows -- [ARGUMENT OF VITEST]...
 
-Runs tests on the Windows build of Node under Wine: by default, those that CI runs on Windows.`
+Runs tests on the Windows build of Node under Wine: by default, those that CI runs on Windows,
+and the trial.`
 
 toolArguments(USAGE, { strict: false })
 const windows = new Windows(process.env["WINEPREFIX"] ?? join(ROOT, "node_modules/.cache/windows"))
@@ -37,6 +39,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 }
 try {
   windows.install()
+  if (named.length === 0 && (await windows.node("scripts/trial.ts")) !== 0) process.exitCode = 1
   for (const args of named.length > 0 ? [named] : runsOfCi()) {
     const code = await windows.node(
       "node_modules/vitest/vitest.mjs",

@@ -6,7 +6,8 @@ concurrency: { group: "${{ github.ref }}", cancel-in-progress: true }
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    # The gate takes about 35 minutes on two cores, which is what private repositories get.
+    timeout-minutes: 90
     steps:
       # The tests against the previous release build it from the history.
       - uses: actions/checkout@v6
@@ -21,7 +22,7 @@ jobs:
       matrix:
         os: [macos-26, windows-2025]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
@@ -34,3 +35,17 @@ jobs:
       # What people install.
       - run: npm pack && npm install --global (Get-Item quorate-*.tgz).FullName && quorate --version
         shell: pwsh
+
+  trial:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, macos-26, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      # The oldest Node that the README names, with nothing installed yet.
+      - uses: actions/setup-node@v6
+        with: { node-version: 20 }
+      - run: npm run trial
