@@ -119,6 +119,7 @@ test("a sole voter that leaves after the storage's removal stays until its vote 
 
 test.each([
   { command: "leave", callMs: 2_000 },
+  { command: "leave", callMs: 4_000 },
   { command: "remove", callMs: 4_000 },
 ] as const)(
   "three connected voters become two by $command if the storage takes $callMs ms for a call",

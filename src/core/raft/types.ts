@@ -246,7 +246,8 @@ export type Input =
   | { readonly type: "peer"; readonly id: NodeId; readonly up: boolean }
   /**
    * A peer is known to be waiting for its disk. The proposals that were forwarded to it get more
-   * time, because a second copy would only wait for the same disk.
+   * time, and so does an election that needs its vote, because a second attempt would only wait for
+   * the same disk. The driver repeats this at each heartbeat while it lasts.
    */
   | { readonly type: "peer-busy"; readonly id: NodeId }
   /**

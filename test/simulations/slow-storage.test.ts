@@ -1,0 +1,69 @@
+// Three connected devices vote beside a storage whose calls outlast the election timeout.
+
+import { expect, test } from "vitest"
+
+import type { Device } from "../../cluster/simulate/availability/device.ts"
+import { MINUTE_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+
+interface Household {
+  readonly home: Scenario
+  readonly leader: Device
+  readonly others: readonly Device[]
+}
+
+async function withSlowStorage(callMs: number, seed: number): Promise<Household> {
+  const home = await Scenario.withDevices({
+    invited: ["full", "full"],
+    hasStorageWitness: true,
+    seed,
+    prepare: ({ storage }) => void (storage && (storage.wantsVote = ({ at }) => at >= 2)),
+  })
+  await home.getToken(0, { mode: "force" })
+  await home.runFor(5_000)
+  Object.assign(home.world.storage ?? {}, { callMs })
+  const leader = home.device(home.members.findIndex(({ id }) => id === home.status(0).leader))
+  return { home, leader, others: home.devices.filter((one) => one !== leader) }
+}
+
+async function expectNewTokens({ home, others }: Household): Promise<void> {
+  home.connect()
+  const { generation } = home.status(others[0]!)
+  const options = { mode: "force", timeoutMs: MINUTE_MS } as const
+  const calls = others.map(({ application }) => application.session.getToken(options))
+  for (const token of await home.finish(Promise.all(calls)))
+    expect(token.generation).toBeGreaterThan(generation)
+}
+
+const EXITS = {
+  leaves: (leader: Device) => leader.application.session.leave(),
+  quits: (leader: Device) => leader.shutDown(),
+  "loses power": async (leader: Device) => leader.losePower(),
+}
+
+test.for(Object.entries(EXITS))(
+  "with calls of 4 s, a token follows within a minute after the leader %s",
+  { tags: ["long"] },
+  async ([, exit]) => {
+    for (const seed of [1, 2]) {
+      const household = await withSlowStorage(4_000, seed)
+      const { home, leader } = household
+      const fromMs = home.nowMs
+
+      await home.finish(exit(leader))
+
+      await expectNewTokens(household)
+      expect(home.nowMs - fromMs).toBeLessThan(MINUTE_MS)
+    }
+  },
+)
+
+test("a leave that runs out of time at a slower storage can be repeated", async () => {
+  const household = await withSlowStorage(6_000, 1)
+  const { home, leader } = household
+  await expect(home.finish(EXITS.leaves(leader))).rejects.toMatchObject({ code: "NO_QUORUM" })
+
+  await home.finish(EXITS.leaves(leader))
+
+  expect(leader.status().cause).toBe("removed")
+  await expectNewTokens(household)
+})
