@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
+import { HOUR_MS, MINUTE_MS, Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
 const keyOfHead = (cluster: Scenario, at: number) => cluster.state(at).pair?.refreshBox.key
 
@@ -15,6 +15,28 @@ test("a member that becomes a witness keeps only tokens that are out of use", as
   await cluster.until("the other one refreshed", () => cluster.heads()[0] === "1.2")
   expect(cluster.heads()[witness]).toBe("-")
 })
+
+test.for([false, true])(
+  "the only full member refreshes alone after the leader has become a witness (storage: %s)",
+  async (hasStorageWitness) => {
+    const home = await Scenario.withDevices({ invited: ["full"], hasStorageWitness })
+    const [witness, user] = [home.device(0), home.device(1)]
+    expect(witness.status().leader).toBe(witness.member.id)
+    await home.finish(witness.application.session.becomeWitness())
+    await home.runFor(MINUTE_MS)
+
+    // It doesn't wait for a successor to its vote either.
+    const closingFromMs = home.nowMs
+    await home.finish(user.shutDown())
+    expect(home.nowMs - closingFromMs).toBeLessThan(1_000)
+    await home.finish(witness.shutDown())
+    await home.runFor(3 * HOUR_MS)
+    await home.finish(user.start())
+    home.connect()
+
+    await expect(home.getToken(user)).resolves.toMatchObject({ generation: 3 })
+  },
+)
 
 test("when the leader is a witness, another member makes the new keys after a removal", async () => {
   const cluster = await Scenario.loggedIn()
@@ -31,7 +53,7 @@ test("when the leader is a witness, another member makes the new keys after a re
   await cluster.finish(cluster.at(leaves).leave())
   cluster.demand(stays)
   await cluster.until("it refreshed", () => cluster.at(stays).token()?.generation === 3)
-  expect(keyOfHead(cluster, witness)).toBe(3)
+  await cluster.until("the witness has a pair under them", () => keyOfHead(cluster, witness) === 3)
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 2, sentTwice: 0 })
 })
 

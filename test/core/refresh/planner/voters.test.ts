@@ -26,6 +26,7 @@ const HOUR = 3_600_000
  * - `a?`: a command, or a program that has just started.
  * - `a~`: its log is behind.
  * - `a*`, `a*-`: has been a voter before.
+ * - `a=`, `a=-`: a witness or a read-only member, which can't refresh.
  */
 function presenceOf(given: string): MemberPresence {
   const id = given[0] ?? ""
@@ -43,6 +44,7 @@ function presenceOf(given: string): MemberPresence {
     leaving: leaving[sign as keyof typeof leaving] ?? null,
     machine,
     bootMinute: started === undefined ? null : 10 * Number(started),
+    isFull: !given.includes("="),
     isNew: given.endsWith("+"),
     hasVoted: given.includes("*") && !sign.endsWith("--"),
   }
@@ -166,6 +168,16 @@ describe("the choice of voters", () => {
       "a<< b c~",
       "abc ab b",
     ],
+    ["a witness gives a sole vote to the only full member", "a", "a= b", "a ab b"],
+    ["it does so even if that one only runs a command", "a", "a= b?", "a ab b"],
+    ["it waits while that one is away", "a", "a= b*-", "a"],
+    ["it waits while that one closes", "a", "a= b<", "a"],
+    ["the only full member keeps its sole vote when it closes", "a", "a< b=", "a"],
+    ["it also gets the sole vote of three", "abc", "a= b< c=-", "abc ab b"],
+    ["a voter that leaves prefers the last full member", "a", "a<< b= c?", "a ac c"],
+    ["a removed witness doesn't wait for an absent full member", "a", "a=! b= c*-", "a ab b"],
+    ["a witness may have the sole vote beside two full members", "a", "a= b? c-", "a"],
+    ["three voters stay if only one of them can refresh", "abc", "a= b= c", "abc"],
   ])("the choice of voters: %s", (_, voters, members, steps) => {
     expect(way(voters, members)).toBe(steps)
   })
@@ -185,7 +197,21 @@ describe("the choice of voters", () => {
   })
 
   test("the choice of voters takes legal steps, ends at an odd number, and then stays as it is, whoever comes and goes", () => {
-    const one = fc.constantFrom("", "+", "-", "--", "<", "?", "X", "Y", "*", "*-", "*?")
+    const witnesses = ["=", "=", "=-", "=<", "=?", "=*"]
+    const one = fc.constantFrom(
+      "",
+      "+",
+      "-",
+      "--",
+      "<",
+      "?",
+      "X",
+      "Y",
+      "*",
+      "*-",
+      "*?",
+      ...witnesses,
+    )
     const ids = "abcdefgh".split("")
     const all = fc.tuple(
       fc.array(one, { minLength: 8, maxLength: 8 }),
