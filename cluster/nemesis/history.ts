@@ -6,7 +6,8 @@
 import { createHash } from "node:crypto"
 
 import type { MemberReport } from "../harness/protocol.ts"
-import type { Account, Family } from "./account.ts"
+import type { Account, Family, Served } from "./account.ts"
+import { type Destruction, isExcused, type Resend } from "./resends.ts"
 
 /**
  * A process had this token at a time of `machineMs`. `run` counts the processes that have used the
@@ -47,6 +48,9 @@ export class History {
   readonly violations: string[] = []
   /** The sightings of the current round. */
   readonly sightings: Sighting[] = []
+  /** The resends that may be excused. Empty if the run declares the policy `strict`. */
+  readonly resends: Resend[] = []
+  readonly destructions: Destruction[] = []
   readonly #account: Pick<Account, "events" | "families" | "family">
   /** Sightings of an older pair than another process of the same profile had before. */
   readonly behind: Sighting[] = []
@@ -54,6 +58,8 @@ export class History {
   readonly #newestOf = new Map<string, TokenVersion>()
   /** The login of each epoch, as the tokens showed it. */
   readonly #familyOf = new Map<number, Family>()
+  /** What is only right once an excused resend has ended the login of that epoch. */
+  readonly #signsOfEnd: { readonly epoch: number; readonly what: string }[] = []
   #judgedEvents = 0
   #round = 0
   /** After a new login, processes may show the old one until all have the new one. */
@@ -93,8 +99,20 @@ export class History {
   /** A process showed its stage. `epoch` is 0 if it hasn't heard of any login yet. */
   shown(seat: string, { cause, epoch, stage }: MemberReport): void {
     if (stage === "relogin" && epoch > 0) {
-      this.violated(`${seat} asks for a login (${cause}), and nothing has ended this one`)
+      this.violatedUnlessEnded(
+        epoch,
+        `${seat} asks for a login (${cause}), and nothing has ended this one`,
+      )
     }
+  }
+
+  /** Judged after the round, because a process may report the end before the server does. */
+  violatedUnlessEnded(epoch: number, what: string): void {
+    this.#signsOfEnd.push({ epoch, what })
+  }
+
+  get excused(): readonly Resend[] {
+    return this.resends.filter((one) => isExcused(one, this.#account.events, this.destructions))
   }
 
   /** All processes have the current login. From now on, none may use an older one. */
@@ -106,11 +124,12 @@ export class History {
   judge(): void {
     for (const sighting of this.sightings) this.#judgeToken(sighting)
     const { events } = this.#account
+    const arrivals = this.excused.map(({ arrival }) => arrival)
     for (const event of events.slice(this.#judgedEvents)) {
-      if (event.type === "arrived" && event.posts > 1) {
+      if (event.type === "arrived" && event.posts > 1 && !arrivals.includes(event)) {
         this.violated(`token ${event.token} was sent ${event.posts} times`)
       }
-      if (event.type === "rejected") {
+      if (event.type === "rejected" && !this.#rejectsExcused(event)) {
         this.violated(`the server refused token ${event.token}: ${event.error}`)
       }
       if (event.type === "arrived" && this.#isOld(event.token)) {
@@ -118,12 +137,27 @@ export class History {
       }
     }
     this.#judgedEvents = events.length
+    this.#judgeSignsOfEnd()
   }
 
   /** Called at the end. The server's own counters must agree with the history. */
   reckon(spentTwice: number, revoked: number): void {
-    if (spentTwice > 0) this.violated(`${spentTwice} tokens were spent twice`)
-    if (revoked > 0) this.violated(`${revoked} logins were revoked by reuse`)
+    this.#judgeSignsOfEnd()
+    // Each of these tokens has ended one login.
+    const excused = new Set(this.excused.map(({ arrival }) => arrival.token)).size
+    if (spentTwice > excused) this.violated(`${spentTwice - excused} tokens were spent twice`)
+    if (revoked > excused) this.violated(`${revoked - excused} logins were revoked by reuse`)
+  }
+
+  #rejectsExcused({ at, error, token }: Extract<Served, { type: "rejected" }>): boolean {
+    const isResent = this.excused.some(({ arrival }) => arrival.token === token && arrival.at <= at)
+    return isResent && error === "invalid_grant"
+  }
+
+  #judgeSignsOfEnd(): void {
+    const ended = new Set(this.excused.map(({ epoch }) => epoch))
+    for (const { epoch, what } of this.#signsOfEnd.splice(0))
+      if (!ended.has(epoch)) this.violated(what)
   }
 
   #judgeToken({ at, epoch, generation, hash, isGiven, seat }: Sighting): void {

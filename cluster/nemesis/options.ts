@@ -11,6 +11,8 @@ export const USAGE: string = `usage: npm run nemesis -- [--minutes M] [--seed S]
        npm run nemesis -- --kills N [--seed S]        kills the refreshing process during its request, N times in each of three settings
 
   --store STORE  redis, sentinel, cluster, postgres, pgbouncer or etcd
+  --policy P     strict: the processes declare that replay policy. default: they declare none, and the lock
+                 holder may resend a token whose response a fault has destroyed   (default: strict)
   --minutes M    how long the run takes, in minutes, such as 0.2   (default: ${DEFAULT_MINUTES})
   --seed S       a positive integer; the same one draws the same faults
   --kills N      a positive integer
@@ -27,6 +29,7 @@ export type Options =
       readonly seed: number
       /** Null for devices, which have no store. */
       readonly store: StoreKind | null
+      readonly policy: "default" | "strict"
     }
   | { readonly type: "kills"; readonly times: number; readonly seed: number }
 
@@ -38,7 +41,14 @@ export function optionsOf(args: readonly string[], random: () => number): Option
   try {
     const text = { type: "string" } as const
     const help = { type: "boolean" } as const
-    const options = { minutes: text, seed: text, kills: text, store: text, help } as const
+    const options = {
+      minutes: text,
+      seed: text,
+      kills: text,
+      store: text,
+      policy: text,
+      help,
+    } as const
     values = parseArgs({ args: [...args], options }).values
   } catch (error) {
     return { type: "wrong", problem: error instanceof Error ? error.message : String(error) }
@@ -49,7 +59,9 @@ export function optionsOf(args: readonly string[], random: () => number): Option
   if (values.kills !== undefined) {
     const times = Number(values.kills)
     if (!isCount(times)) return wrong("kills", "a positive integer", values.kills)
-    const other = (["minutes", "store"] as const).find((name) => values[name] !== undefined)
+    const other = (["minutes", "store", "policy"] as const).find(
+      (name) => values[name] !== undefined,
+    )
     if (other !== undefined) return { type: "wrong", problem: `--kills has no --${other}` }
     return { type: "kills", times, seed }
   }
@@ -61,7 +73,10 @@ export function optionsOf(args: readonly string[], random: () => number): Option
   if (store !== null && !isStoreKind(store)) {
     return wrong("store", `one of ${STORE_NAMES.join(", ")}`, store)
   }
-  return { type: "faults", minutes, seed, store }
+  const { policy = "strict" } = values
+  if (policy !== "strict" && policy !== "default")
+    return wrong("policy", "strict or default", policy)
+  return { type: "faults", minutes, seed, store, policy }
 }
 
 function isCount(value: number): boolean {

@@ -28,6 +28,8 @@ const LOOK_MS = 25
 const IDLE_MS = 40
 /** A doubt that lasts this long isn't resolved any more. */
 const DOUBT_MS = 1_000
+/** The same if the holder resends 2 s and 20 s after a broken connection. */
+const RESENDS_MS = 25_000
 
 export interface Struck {
   readonly fault: string
@@ -124,6 +126,8 @@ async function land(
   const made = await make(world, strike, targets)
   if (made !== null && "forMs" in strike.fault) await pause(strike.fault.forMs)
   await made?.undo()
+  if (made !== null && mayLeaveDoubt(strike.fault))
+    world.history.destructions.push({ from: made.at, until: now() })
   return { strike, made }
 }
 
@@ -144,7 +148,7 @@ function demand(world: World, asker: number, demands: Demand[]): void {
 function read(world: World): void {
   for (const seat of world.running()) {
     if (seat.stopped || !hasValidToken(world, seat)) continue
-    const { run } = seat
+    const [{ run }, { epoch }] = [seat, world]
     const askedAt = now()
     seat.member.ask({ type: "get", mode: "need", timeoutMs: READ_MS }).catch((error: unknown) => {
       // The process was killed, or is still opening its profile. So no caller was rejected.
@@ -152,7 +156,8 @@ function read(world: World): void {
       // A newer token may have come in the meantime, and ended soon.
       if (!hasValidToken(world, seat)) return
       const ms = Math.round(now() - askedAt)
-      world.history.violated(
+      world.history.violatedUnlessEnded(
+        epoch,
         `${seat.name} was refused a valid token after ${ms} ms: ${error.message}`,
       )
     })
@@ -193,14 +198,20 @@ async function restart(world: World): Promise<void> {
  */
 async function settle(world: World, round: Round, demands: readonly Demand[]): Promise<boolean> {
   const patience = new Patience(CONVERGED_MS)
+  const breaksConnection = round.strikes.some(
+    ({ fault }) => fault.type === "server" && mayLeaveDoubt(fault),
+  )
+  const doubtMs = world.hasDefaultPolicy && breaksConnection ? RESENDS_MS : DOUBT_MS
   let doubtSince: number | null = null
   while (!world.isClosing) {
     // A fault may come and go before any process reports a refresh. Wait for it, so that the next
     // round isn't blamed.
     if (isSettled(world) && demands.every(({ endAt }) => endAt !== null)) return false
+    // The history decides whether anything has ended the login.
+    if (world.seats.every(({ member }) => member.seen?.stage === "relogin")) return true
     const isLost = isDoubt(world)
     doubtSince = isLost ? (doubtSince ?? now()) : null
-    if (doubtSince !== null && now() - doubtSince > DOUBT_MS) {
+    if (doubtSince !== null && now() - doubtSince > doubtMs) {
       const isExplained =
         round.strikes.some(({ fault }) => mayLeaveDoubt(fault)) ||
         // No refresh worker could be started, so the primary process sent the request itself.
@@ -226,12 +237,12 @@ async function settle(world: World, round: Round, demands: readonly Demand[]): P
  * So each process that is behind is told that an API rejected its token, as an application would
  * do.
  */
-export function useFleet({ account, ground, seats }: World): void {
+export function useFleet({ account, epoch: newestEpoch, ground, seats }: World): void {
   if (ground.strikeStore === null || account.families.length === 0) return
   for (const { member } of seats) {
     const { epoch, generation } = member.seen ?? {}
     if (epoch === undefined) continue
-    if (epoch === epochOf(seats) && generation === account.generation) continue
+    if (epoch === newestEpoch && generation === account.generation) continue
     member.ask({ type: "get", mode: "refused", timeoutMs: READ_MS }).catch(() => undefined)
   }
 }
@@ -240,16 +251,12 @@ export function useFleet({ account, ground, seats }: World): void {
  * Returns true if all processes report the newest token that the server issued, and no refresh is
  * in progress.
  */
-export function isSettled({ account, seats }: World): boolean {
+export function isSettled({ account, epoch, seats }: World): boolean {
   if (account.inFlight > 0) return false
   return seats.every(({ member: { seen } }) => {
     if (seen === null || seen.holder !== null) return false
-    return seen.generation === account.generation && seen.epoch === epochOf(seats)
+    return seen.generation === account.generation && seen.epoch === epoch
   })
-}
-
-function epochOf(seats: readonly Seat[]): number {
-  return Math.max(...seats.map(({ member }) => member.seen?.epoch ?? 0))
 }
 
 /**
@@ -272,8 +279,7 @@ function isDoubt(world: World): boolean {
 
 /** Describes the state of every process, for the report of a violation. */
 export function states(world: World): string {
-  const { account, seats } = world
-  const epoch = epochOf(seats)
+  const { account, epoch, seats } = world
   const views = seats.map(({ member: { name, seen } }) =>
     seen === null
       ? `${name} does not run`

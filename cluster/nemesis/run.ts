@@ -23,9 +23,16 @@ const PROGRESS_MS = 5_000
 const USE_MS = 5_000
 
 /** @returns the exit code */
-export async function runFaults({ store, ...run }: Run & Pick<Faults, "store">): Promise<number> {
+export async function runFaults({
+  policy,
+  store,
+  ...run
+}: Run & Pick<Faults, "policy" | "store">): Promise<number> {
   const { minutes, print, seed, stop } = run
-  const world = await World.make(store === null ? devices(seed) : fleet(store))
+  const world = await World.make({
+    ...(store === null ? devices(seed) : fleet(store)),
+    hasDefaultPolicy: policy === "default",
+  })
   const tally = new Tally()
   let told = 0
   const tellViolations = (): void => {
@@ -45,7 +52,7 @@ export async function runFaults({ store, ...run }: Run & Pick<Faults, "store">):
   })
   try {
     print(
-      `seed ${seed}: ${store ?? `${DEVICES.length} members`}, ${world.seats.length} processes, a strict server, ${minutes} min`,
+      `seed ${seed}: ${store ?? `${DEVICES.length} members`}, ${world.seats.length} processes, a strict server, the ${policy} policy, ${minutes} min`,
     )
     await Promise.race([rounds(world, tally, { ...run, tellViolations }), stopped])
     if (stop.aborted) return 130

@@ -43,15 +43,19 @@ export async function verdict(
   print(
     `${tally.doubts} times a fault lost the answer, which no client can prevent, so the user would have had to log in`,
   )
+  if (world.hasDefaultPolicy)
+    print(`${history.excused.length} times the lock holder then resent the token, which is excused`)
   for (const violation of history.violations) print(`VIOLATION ${violation}`)
   if (history.violations.length > 0) {
     print(
-      `again: npm run nemesis -- --seed ${seed} --minutes ${minutes}${store === null ? "" : ` --store ${store}`}`,
+      `again: npm run nemesis -- --seed ${seed} --minutes ${minutes}${store === null ? "" : ` --store ${store}`}${world.hasDefaultPolicy ? " --policy default" : ""}`,
     )
     return 1
   }
   print(
-    "no violation: no token was spent twice, no recorded pair was lost, and no login was needed",
+    history.excused.length === 0
+      ? "no violation: no token was spent twice, no recorded pair was lost, and no login was needed"
+      : "no violation: no other token was spent twice, and no recorded pair was lost",
   )
   const why = doesNotCount(tally, refreshes, minutes)
   if (why !== null) print(`does not count: ${why}`)

@@ -17,10 +17,11 @@ import type { Links } from "../harness/links.ts"
 import { type Event, machineMs, type Opening, type MemberReport } from "../harness/protocol.ts"
 import { endProcess, servantsOf } from "../processes.ts"
 import { type Proxy, startProxy } from "../proxy.ts"
-import { Account, type Pair } from "./account.ts"
+import { Account, type Pair, type Served } from "./account.ts"
 import type { Disk } from "./disk.ts"
 import { History } from "./history.ts"
 import type { StoreFault } from "./plan.ts"
+import type { RecordedRequest } from "./resends.ts"
 
 const WATCH_MS = 50
 /** After a restore, a store accepts no login for 15 s. */
@@ -49,6 +50,11 @@ export interface WorldOptions {
   /** How many more processes each profile has besides the first one. */
   readonly guests: readonly number[]
   readonly ground: (provider: ProviderOptions) => Promise<Ground>
+  /**
+   * True if the processes declare no replay policy, and so resend soon after a broken connection.
+   * Otherwise they declare `strict`, and no token may arrive twice.
+   */
+  readonly hasDefaultPolicy?: boolean
 }
 
 /** A place for one process of a profile. If the process is killed, another one takes its place. */
@@ -73,6 +79,7 @@ export class World {
   readonly seats: readonly Seat[]
   readonly ground: Ground
   readonly serverProxy: Proxy
+  readonly hasDefaultPolicy: boolean
   /** The states that the processes have reported since the round began, in order. */
   readonly shown: Shown[] = []
   /** The newest tokens when the store last lost data. Null if it never did. */
@@ -99,14 +106,13 @@ export class World {
     const provider: ProviderOptions = {
       tokenEndpoint: `http://127.0.0.1:${serverProxy.port}/token`,
       clientId: account.clientId,
-      // Otherwise a lost response is followed by an early resend, which would count as a reuse.
-      replayPolicy: "strict",
+      ...(options.hasDefaultPolicy !== true && { replayPolicy: "strict" }),
     }
     return new World(options, account, serverProxy, await options.ground(provider))
   }
 
   private constructor(
-    { guests: ipcClients, profiles }: WorldOptions,
+    { guests: ipcClients, hasDefaultPolicy = false, profiles }: WorldOptions,
     account: Account,
     serverProxy: Proxy,
     ground: Ground,
@@ -115,7 +121,8 @@ export class World {
     this.serverProxy = serverProxy
     this.ground = ground
     this.history = new History(account)
-    this.account.happened = () => this.noted()
+    this.hasDefaultPolicy = hasDefaultPolicy
+    this.account.happened = (event) => this.#served(event)
     this.profiles = profiles
     this.seats = profiles.flatMap((profile, at) =>
       Array.from({ length: 1 + (ipcClients[at] ?? 0) }, (_, number) => {
@@ -138,6 +145,11 @@ export class World {
   /** True while all processes are being ended. Nothing waits for them any more. */
   get isClosing(): boolean {
     return this.#isClosing
+  }
+
+  /** The newest epoch that a process reports. */
+  get epoch(): number {
+    return Math.max(...this.seats.map(({ member }) => member.seen?.epoch ?? 0))
   }
 
   /**
@@ -199,6 +211,10 @@ export class World {
    * row, or `failed` for a request that got no response.
    */
   recorded(epoch: number, generation: number): readonly string[] {
+    return this.#requests(epoch, generation).map(({ phase }) => phase)
+  }
+
+  #requests(epoch: number, generation: number): readonly RecordedRequest[] {
     // The processes of a fleet share their journals.
     const journals = new Map(
       this.profiles.flatMap((profile) =>
@@ -209,11 +225,12 @@ export class World {
       const identity = this.ground.identity(profile)
       return attempts(courierDb)
         .filter((row) => row.epoch === epoch && row.generation === generation)
-        .map((row) =>
-          row.phase === "answered" && identity !== undefined && !isAnswered(row, identity)
-            ? "failed"
-            : row.phase,
-        )
+        .map((row) => {
+          const { attempt, lock, phase } = row
+          const hasFailed =
+            phase === "answered" && identity !== undefined && !isAnswered(row, identity)
+          return { journal: courierDb, lock, attempt, phase: hasFailed ? "failed" : phase }
+        })
     })
   }
 
@@ -266,6 +283,21 @@ export class World {
       for (const { pid } of left) endProcess(pid)
       await pause(25)
     }
+  }
+
+  /** The journals are read at once, because they forget a response when it is committed. */
+  #served(event: Served): void {
+    if (this.hasDefaultPolicy && event.type === "arrived" && event.posts > 1) {
+      const { epoch } = this
+      const generation =
+        this.account.family.pairs.findIndex(({ token }) => token === event.token) + 1
+      this.history.resends.push({
+        arrival: event,
+        epoch,
+        recorded: this.#requests(epoch, generation),
+      })
+    }
+    this.noted()
   }
 
   #died(seat: Seat, how: string): void {

@@ -11,6 +11,7 @@ import { History, type Sighting, tokensIn } from "../../cluster/nemesis/history.
 import { type Facts, stepAt } from "../../cluster/nemesis/moments.ts"
 import { optionsOf } from "../../cluster/nemesis/options.ts"
 import { mayForget, planOf, STEPS, STORE_FAULTS } from "../../cluster/nemesis/plan.ts"
+import type { Destruction, RecordedRequest } from "../../cluster/nemesis/resends.ts"
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex")
 
@@ -122,6 +123,61 @@ describe("the checker of the nemesis reports", () => {
   })
 })
 
+describe("with the default policy, the nemesis", () => {
+  const first: RecordedRequest = { journal: "laptop", lock: 4, attempt: 1, phase: "failed" }
+  const second: RecordedRequest = { ...first, attempt: 2, phase: "sending" }
+
+  interface Changes {
+    readonly recorded?: readonly RecordedRequest[]
+    readonly destruction?: Destruction
+    readonly reloginEpoch?: number
+    readonly reused?: number
+  }
+
+  /** Token 3 arrives at 10 s and at 12 s, and the server revokes the login. */
+  function violationsAfterResend({
+    destruction = { from: 10_050, until: 10_500 },
+    recorded = [first, second],
+    reloginEpoch = 1,
+    reused = 1,
+  }: Changes): string {
+    const arrival = { type: "arrived", token: 3, posts: 2, at: 12_000 } as const
+    const history = watched([
+      { ...arrival, posts: 1, at: 10_000 },
+      arrival,
+      { type: "rejected", token: 3, error: "invalid_grant", at: 12_010 },
+    ])
+    history.shown("laptop", { stage: "relogin", epoch: reloginEpoch } as MemberReport)
+    history.resends.push({ arrival, epoch: 1, recorded })
+    history.destructions.push(destruction)
+    history.judge()
+    history.reckon(reused, reused)
+    return history.violations.join("\n")
+  }
+
+  test("excuses the holder's resend after a destroyed response, and the end of that login", () => {
+    expect(violationsAfterResend({})).toBe("")
+  })
+
+  test.for<[string, Changes]>([
+    ["by another device", { recorded: [first, { ...second, journal: "desktop" }] }],
+    ["under another lock", { recorded: [first, { ...second, lock: 5 }] }],
+    ["that no journal has", { recorded: [first, { ...second, phase: "void" }] }],
+    ["after a recorded response", { recorded: [{ ...first, phase: "answered" }, second] }],
+    ["whose fault was over before", { destruction: { from: 5_000, until: 8_000 } }],
+    ["whose fault came later", { destruction: { from: 12_500, until: 13_000 } }],
+  ])("reports a resend %s", ([, changes]) => {
+    expect(violationsAfterResend(changes)).toMatch(
+      /sent 2 times.*refused token 3.*asks for a login.*1 tokens were spent twice.*1 logins/s,
+    )
+  })
+
+  test("excuses no other reuse, and the end of no other login", () => {
+    expect(violationsAfterResend({ reused: 2 })).toContain("1 tokens were spent twice")
+    expect(violationsAfterResend({ reloginEpoch: 2 })).toContain("asks for a login")
+  })
+})
+
 test("the nemesis finds a token inside any text, and nothing else", () => {
   const token = "Ab3_-".repeat(8) + "xyz"
   const hashes = new Set([sha256(token)])
@@ -212,6 +268,8 @@ describe("the command line of the nemesis", () => {
       ["--store", "mongodb"],
       "--store must be one of redis, sentinel, cluster, postgres, pgbouncer, etcd",
     ],
+    [["--policy", "grace"], "--policy must be strict or default"],
+    [["--kills", "2", "--policy", "default"], "--kills has no --policy"],
     [["--frobnicate"], "--frobnicate"],
     [["now"], "now"],
   ])("the nemesis rejects the arguments %j with one line", (args, problem) => {
@@ -221,7 +279,7 @@ describe("the command line of the nemesis", () => {
   })
 
   test("the nemesis draws a seed if none is given", () => {
-    const options = { type: "faults", minutes: 0.5, seed: 501, store: null }
+    const options = { type: "faults", minutes: 0.5, seed: 501, store: null, policy: "strict" }
 
     expect(optionsOf(["--minutes", "0.5"], () => 5e-7)).toEqual(options)
     expect(optionsOf(["--kills", "3"], () => 0)).toEqual({ type: "kills", times: 3, seed: 1 })

@@ -78,6 +78,25 @@ test("the nemesis finds no broken rule in a short run", async () => {
   expect(filesLeft(temporary)).toEqual([])
 })
 
+test("with the default policy, the nemesis excuses the resend after a dropped response", async () => {
+  // The third round of this seed drops the response to a request that is at the server.
+  const { exit, stderr, stdout } = nemesis(
+    "--policy",
+    "default",
+    "--minutes",
+    "0.01",
+    "--seed",
+    "153",
+  )
+
+  const [[code], out, err] = await Promise.all([exit, stdout, stderr])
+
+  expect(out).toContain("the default policy")
+  expect(out).toContain("no violation")
+  expect(err).toBe("")
+  expect([0, 3]).toContain(code)
+})
+
 test.for([
   ["redis", "redis-server"],
   ["postgres", "postgres"],
