@@ -249,13 +249,16 @@ export class LoginCommands {
     const { state, tokens } = this.#stateMachine
     const token = tokens.current
     const verdict = this.#options.localLogout.verdict()
-    if (login.after !== undefined || verdict === "end") return null
+    const isReturning = login.after !== undefined && login.isRepeated !== true
+    if (isReturning || verdict === "end") return null
     // An application may import its old file at each start, also after it has moved.
     if (login.isOwn !== true && this.#moveOf(login) !== null) {
       this.#refuseUnknownMove(login)
       if (knownLineages(state.pair, this.#box()).includes(lineage)) throw tokensOfReplacedClient()
     }
-    if (!isKnownLogin(state, this.#box(), lineage, login)) return null
+    const isFirstAttempt =
+      state.epoch - 1 === login.after && knownLineages(state.pair, this.#box()).includes(lineage)
+    if (!isFirstAttempt && !isKnownLogin(state, this.#box(), lineage, login)) return null
     if (verdict === "withhold") {
       const message = "this device was logged out after these tokens were issued"
       throw new QuorateError("LOGIN_REQUIRED", "login", message, { hint: "call `login()`" })

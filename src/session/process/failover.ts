@@ -6,11 +6,11 @@
  */
 
 import { Announcer, ChangeNotifier } from "../../core/base/announcer.ts"
-import { QuorateError, sessionClosed } from "../../core/base/errors.ts"
+import { isQuorateError, QuorateError, sessionClosed } from "../../core/base/errors.ts"
 import { isSameTarget, keyOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { ProviderSettings } from "../../core/oauth/types.ts"
 import { recoveryCount } from "../../core/refresh/state/member-id.ts"
-import { isOlder, type Demand } from "../../core/refresh/types.ts"
+import { isOlder, type Demand, type Epoch } from "../../core/refresh/types.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../io/wire/status-fields.ts"
 import { sameToken, statusNow } from "../../member/remote/ipc-client.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -177,12 +177,14 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     argument: CommandArgument<C>,
   ): Promise<CommandReturnValue<C>> {
     const coordinator = await this.#currentOrNext()
+    const goOn = ASK_NEXT_PRIMARY[command]
+    if (goOn === undefined) return coordinator.run(command, argument)
+    const { epoch } = coordinator.status()
     try {
       return await coordinator.run(command, argument)
     } catch (error) {
-      const goOn = ASK_NEXT_PRIMARY[command]
-      if (goOn === undefined || this.#isCurrent(coordinator)) throw error
-      return goOn(await this.#currentOrNext(), argument, error)
+      if (this.#isCurrent(coordinator)) throw error
+      return goOn(await this.#currentOrNext(), argument, error, epoch)
     }
   }
 
@@ -327,18 +329,25 @@ const ASK_NEXT_PRIMARY: {
     next: Coordinator,
     argument: CommandArgument<C>,
     error: unknown,
+    epochBefore: Epoch,
   ) => Promise<CommandReturnValue<C>>
 } = {
   // Repeating this changes nothing.
   configure: (next, argument) => next.run("configure", argument),
   // The same device is only admitted once.
   admit: (next, argument) => next.run("admit", argument),
-  // Never repeated. If the login was committed and has been refreshed since, a second one would
-  // bring back a refresh token that was already used.
-  login: async (next, { login }, error) => {
-    const token = next.token()
-    if (token?.accessToken === login.tokens.accessToken) return token
-    throw error
+  // If the login was committed and has been refreshed since, a second one would bring back a used
+  // refresh token. So the log accepts it only as the first change of the epoch since it was given.
+  login: async (next, { login }, error, epochBefore) => {
+    const repeated = login.after === undefined ? { after: epochBefore, isRepeated: true } : {}
+    try {
+      return await next.run("login", { login: { ...login, ...repeated } })
+    } catch (secondError) {
+      const token = next.token()
+      if (token?.accessToken === login.tokens.accessToken) return token
+      // A primary process that couldn't keep that promise hasn't got the call.
+      throw isQuorateError(secondError) && secondError.code === "HOST_BUSY" ? error : secondError
+    }
   },
   // Never repeated, because it could log out of a newer login by now.
   logout: async (next, _, error) => {

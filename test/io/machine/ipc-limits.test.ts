@@ -167,6 +167,15 @@ test("a login that may only follow a named one is not given to a primary process
   expect(callProblem(call, { ...primary, level: LEVEL })).toBeNull()
 })
 
+test("only an interactive login is repeated at a primary process that wouldn't recognize used tokens", () => {
+  const primary = { protocol: PROTOCOL, version: "0.11.0", level: 11 }
+  const login = { ...EXAMPLES.login.argument.login, isRepeated: true }
+
+  expect(callProblem({ type: "login", login }, primary)).toMatchObject({ code: "HOST_BUSY" })
+  expect(callProblem({ type: "login", login }, { ...primary, level: LEVEL })).toBeNull()
+  expect(callProblem({ type: "login", login: { ...login, isOwn: true } }, primary)).toBeNull()
+})
+
 test("an older primary process is not asked to keep a client's secret while other settings change", () => {
   const primary = { protocol: PROTOCOL, version: "0.1.0", level: 0 }
   const { settings } = EXAMPLES.configure.argument

@@ -220,7 +220,7 @@ test("if a primary process ends while it receives provider settings, the next pr
   expect(second.heard).toEqual(["configure"])
 })
 
-test("a login is not repeated if its primary process ends, and either succeeded or fails", async () => {
+test("a login whose repetition fails has still succeeded if the next primary process has its token", async () => {
   for (const [known, outcome] of [
     [tokenOf(1, 0), "fulfilled"],
     [null, "rejected"],
@@ -232,11 +232,12 @@ test("a login is not repeated if its primary process ends, and either succeeded 
     const login = Promise.allSettled([failover.run("login", { login: LOGIN })])
     failover.disconnect()
     const second = member(known)
+    second.failure = new Error("ended too")
 
     failover.connect(second)
 
     expect((await login)[0]?.status).toBe(outcome)
-    expect(second.heard).toEqual([])
+    expect(second.heard).toEqual(["login"])
   }
 })
 

@@ -134,6 +134,7 @@ export const loginTokens: Check<LoginTokens> = shape({
   request: maybe(checkFromPredicate<LoginRequest>(isLoginRequest)),
   importedScope: maybe(scopeText),
   after: maybe(count),
+  isRepeated: maybe(flag),
 })
 
 const replayPolicy: Check<ReplayPolicy> = (value, where) => {

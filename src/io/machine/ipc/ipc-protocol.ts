@@ -86,8 +86,9 @@ export const PROTOCOL = 5
  * 10. The calls `catch-up` and `confirm`.
  * 11. The command `witness-storage` may ask for a vote. The command `introduce`. Refresh parameters
  *     may name a client and a request format.
+ * 12. An imported login may be repeated.
  */
-export const LEVEL = 11
+export const LEVEL = 12
 /**
  * The longest frame that an IPC client may send, in bytes. A login with its tokens is many times
  * shorter.
@@ -274,6 +275,10 @@ function levelNeeded(call: IpcCall): number {
     // An older primary process would ignore the successor, which would then lose the login too.
     if (call.heir !== undefined) return 6
   }
+  // An older primary process takes any tokens with `after` for new ones. But an application may
+  // import the same file at each start, long after its refresh token was used.
+  if (call.type === "login" && call.login.isRepeated === true && call.login.isOwn !== true)
+    return 12
   // An older primary process would drop these, and send the token to the server in its log.
   const given =
     call.type === "login" ? call.login : call.type === "revoke" ? call.standby : undefined
