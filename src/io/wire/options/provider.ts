@@ -62,7 +62,10 @@ export interface ProviderOptions {
    * `confirm`, `idempotent` or `grace:SECONDS[:same|:new]`. If the cluster has another policy, this
    * device follows the stricter one.
    *
-   * @defaultValue what quorate knows about the server, otherwise `strict`
+   * Declare it if you know it. After a 5xx, an assumed `strict` resends within seconds, in the hope
+   * of a grace period. A declared one first uses up a valid access token.
+   *
+   * @defaultValue what quorate knows about the server, otherwise `strict` is assumed
    */
   readonly replayPolicy?: ReplayPolicyText | undefined
   /**
