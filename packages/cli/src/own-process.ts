@@ -11,6 +11,7 @@ import { type ErrorCode, QuorateError } from "#base/errors"
 import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import { openLog } from "#internal/io/machine/log"
 import { ownCommand } from "#internal/io/machine/child-program"
+import { withoutInheritedDescriptors } from "#internal/io/machine/inherited-descriptors"
 import { readCachedToken } from "#internal/session/profile/cached-token"
 import type { TokenRequirement } from "#internal/core/refresh/token-request"
 import type { Token } from "#api/types"
@@ -60,7 +61,7 @@ export function spawnDetached(args: readonly string[], input: string): number | 
     detached: true,
     windowsHide: true,
     // A process that outlives this one would lose its stderr.
-    stdio: ["pipe", "ignore", "ignore"],
+    stdio: withoutInheritedDescriptors(["pipe", "ignore", "ignore"]),
   })
   child.on("error", () => {})
   child.stdin.on("error", () => {}).end(input)

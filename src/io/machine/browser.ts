@@ -4,6 +4,7 @@ import { spawn } from "node:child_process"
 import { once } from "node:events"
 
 import { isWindows, systemTool } from "./windows/access.ts"
+import { withoutInheritedDescriptors } from "./inherited-descriptors.ts"
 
 /** Browsers that run in a terminal, where the command prints its own output. */
 const OF_TERMINALS = /(?:^|\/)(?:w3m|lynx|e?links2?|www-browser)(?:[\s:]|$)/
@@ -37,7 +38,8 @@ export async function openBrowser(url: string): Promise<void> {
   // arguments.
   const own = process.env["BROWSER"]?.split(/[:\s]/, 1)[0]
   const [command, ...args] = own && !isWindows() ? [own] : systemCommand()
-  const child = spawn(command, [...args, url], { stdio: "ignore", detached: true })
+  const stdio = withoutInheritedDescriptors(["ignore", "ignore", "ignore"])
+  const child = spawn(command, [...args, url], { stdio, detached: true })
   child.unref()
   const [exitCode] = (await once(child, "exit")) as [number | null]
   // On Windows the program's exit code means nothing.

@@ -6,6 +6,7 @@ import { join } from "node:path"
 
 import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
+import { withoutInheritedDescriptors } from "../machine/inherited-descriptors.ts"
 import { isNoise, storageWords } from "./words.ts"
 
 export interface GitResult {
@@ -82,7 +83,9 @@ export function runGit(
   const detached = process.platform !== "win32"
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(new StorageError("unreachable", GIT_TIMEOUT))
-    const child = spawn("git", args, { cwd: repository, detached, env, windowsHide: true })
+    // git may start a process that stays, such as the daemon of its credential cache.
+    const stdio = withoutInheritedDescriptors(["pipe", "pipe", "pipe"])
+    const child = spawn("git", args, { cwd: repository, detached, env, stdio, windowsHide: true })
     const stop = (): void => {
       const { pid } = child
       // git may pass SIGTERM on.

@@ -22,6 +22,7 @@ import {
   canStartChildPrograms,
 } from "../../io/machine/child-program.ts"
 import { pickVariables, backgroundEnvironment } from "../../io/machine/child-environment.ts"
+import { withoutInheritedDescriptors } from "../../io/machine/inherited-descriptors.ts"
 import { programText } from "./program-text.ts"
 
 /**
@@ -129,12 +130,12 @@ export function startDetached(
       ...(isNode ? {} : pickVariables(process.env, PASSED_TO_APPLICATION)),
     },
     // Overlapped, because on Windows a pending read would hold up every write of a normal "pipe".
-    stdio: [
+    stdio: withoutInheritedDescriptors([
       input === undefined ? "ignore" : "pipe",
       "ignore",
       "ignore",
       pipe ? "overlapped" : "ignore",
-    ],
+    ]),
   })
   child.unref()
   if (input !== undefined) {

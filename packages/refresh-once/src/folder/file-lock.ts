@@ -23,6 +23,7 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { tryOrNull, errorCodeOrNull, quote, storeError } from "../../../../src/core/base/errors.ts"
 import { lockBySocket } from "./socket-lock.ts"
+import { withoutInheritedDescriptors } from "../../../../src/io/machine/inherited-descriptors.ts"
 
 /**
  * The flag that opens a file exclusively: libuv's own on Windows, and `O_EXLOCK` on macOS and the
@@ -155,7 +156,7 @@ async function flock(descriptor: number, signal: AbortSignal): Promise<void> {
     const command = spawn("flock", ["3"], {
       // Ctrl-C reaches all processes of a terminal's group, also if the application handles it.
       detached: true,
-      stdio: ["ignore", "ignore", "ignore", descriptor],
+      stdio: withoutInheritedDescriptors(["ignore", "ignore", "ignore", descriptor]),
       signal,
       killSignal: "SIGKILL",
     })

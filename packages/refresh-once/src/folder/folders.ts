@@ -9,6 +9,7 @@ import { tryOrNull } from "../../../../src/core/base/errors.ts"
 import { homeDirectory } from "../../../../src/io/machine/home.ts"
 import { defaultProfileDirectory } from "../../../../src/io/machine/profile.ts"
 import { sharedFolder } from "../../../../src/io/machine/shared-folder.ts"
+import { withoutInheritedDescriptors } from "../../../../src/io/machine/inherited-descriptors.ts"
 import { type RecordFile, recordName } from "./record.ts"
 
 export interface Folder {
@@ -89,7 +90,8 @@ function excludeFromBackups(path: string): void {
   writeFileSync(join(path, TAG), TAG_TEXT, { flag: "wx", mode: 0o600 })
   if (process.platform !== "darwin") return
   // This takes a second, or longer during a backup.
-  spawn("/usr/bin/tmutil", ["addexclusion", path], { detached: true, stdio: "ignore" })
+  const stdio = withoutInheritedDescriptors(["ignore", "ignore", "ignore"])
+  spawn("/usr/bin/tmutil", ["addexclusion", path], { detached: true, stdio })
     .on("error", () => {})
     .unref()
 }

@@ -7,6 +7,7 @@ import { basename, delimiter, isAbsolute, join } from "node:path"
 
 import { hasFlag } from "../../../../src/io/http/proxy.ts"
 import { certificateOptions } from "../../../../src/io/machine/child-environment.ts"
+import { withoutInheritedDescriptors } from "../../../../src/io/machine/inherited-descriptors.ts"
 import type { FileLock } from "../folder/file-lock.ts"
 import { readFileText } from "../folder/record.ts"
 import { parseJson } from "../shared/fields.ts"
@@ -132,14 +133,14 @@ function start(
   if (!mayBeOrphan()) {
     const child = spawn(program, args, {
       ...options,
-      stdio: ["pipe", "pipe", "ignore", "ignore", ...inherited],
+      stdio: withoutInheritedDescriptors(["pipe", "pipe", "ignore", "ignore", ...inherited]),
     })
     return { child, input: child.stdin as Socket | null }
   }
   // The shell exits at once. So a host that kills the application's process tree misses the sender.
   const child = spawn("/bin/sh", ["-c", '"$@" <&3 &', "sh", program, ...args], {
     ...options,
-    stdio: ["ignore", "pipe", "ignore", "pipe", ...inherited],
+    stdio: withoutInheritedDescriptors(["ignore", "pipe", "ignore", "pipe", ...inherited]),
   })
   return { child, input: (child.stdio?.[3] ?? null) as Socket | null }
 }
