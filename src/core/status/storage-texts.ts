@@ -86,7 +86,7 @@ export const STORAGE_EN: StorageTexts = {
   ],
   denied: [
     "the storage denies access",
-    "check that this device has credentials for the storage, and that they allow writing",
+    "check that this device's credentials allow writing: its SSH key, the access token in git's credential helper, or the bucket's keys",
     {
       SSH: "give this device's SSH key write access. Use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK)",
       HTTPS:
@@ -165,7 +165,7 @@ export const STORAGE_ZH: StorageTexts = {
   ],
   denied: [
     "存储拒绝访问",
-    "请确认此设备有该存储的凭据，且凭据有写入权限",
+    "请确认此设备的凭据有写入权限：SSH 密钥、git 凭据助手中的访问令牌，或存储桶的密钥",
     {
       SSH: "请为此设备的 SSH 密钥授予写入权限。请使用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）",
       HTTPS:
