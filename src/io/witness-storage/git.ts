@@ -19,6 +19,8 @@ import { SshConnection } from "./ssh-connection.ts"
 
 const FILE = "witness"
 const LOCAL_REF = "refs/witness"
+/** A temporary repository needs none. A fetch of git 2.20 would also start the user's monitor. */
+const NO_UPKEEP = ["gc.auto=0", "maintenance.auto=false", "core.fsmonitor="]
 
 export interface GitStorageOptions {
   /** Aborted when the storage is no longer needed. */
@@ -86,7 +88,7 @@ export function gitStorage(
   return {
     read: () =>
       withGit(async (git) => {
-        const options = ["-c", "gc.auto=0", "-c", "maintenance.auto=false"]
+        const options = NO_UPKEEP.flatMap((setting) => ["-c", setting])
         const flags = ["--quiet", "--no-tags", "--no-recurse-submodules"]
         const fetched = await git.remote([...options, "fetch", ...flags], `${ref}:${LOCAL_REF}`)
         // git 2.20 begins this message with a capital letter.

@@ -127,6 +127,14 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     await expect(read).rejects.toThrow(/^SSH: /)
   })
 
+  test.runIf(isPosix)("the user's file system monitor isn't started", async () => {
+    const [path, monitor] = [repository(), join(directory(), "monitor")]
+    writeFileSync(monitor, '#!/bin/sh\n: > "$0.ran"\n', { mode: 0o700 })
+    vi.stubEnv("GIT_CONFIG_PARAMETERS", `'core.fsmonitor=${monitor}'`)
+    await verifyCompareAndSwap(gitStorage(path, "probe", never))
+    expect(existsSync(`${monitor}.ran`)).toBe(false)
+  })
+
   test("the user's push options aren't sent", async () => {
     vi.stubEnv("GIT_CONFIG_PARAMETERS", "'push.pushOption=ci.skip'")
     expect(
