@@ -212,9 +212,9 @@ describe("after the wall clock was set", () => {
     await home.getToken(laptop, { mode: "force", timeoutMs: 130_000 }).catch(() => {})
     const { stopsAt = NaN } = laptop.status()
 
-    laptop.application.clock.jumpWall(4 * HOUR_MS)
+    laptop.application.clock.jumpWall(-4 * HOUR_MS)
 
-    expect(laptop.status().stopsAt).toBeCloseTo(stopsAt + 4 * HOUR_MS, -2)
+    expect(laptop.status().stopsAt).toBeCloseTo(stopsAt - 4 * HOUR_MS, -2)
   })
 
   test("a standby login that displaces the shared one still proves a single grant", async () => {

@@ -181,10 +181,9 @@ describe("events", () => {
 test.each([
   ["ahead", 7_200_000],
   ["back", -7_200_000],
-])("after the clock was set %s, a token keeps its remaining lifetime", async (_, shiftMs) => {
-  const { session } = await loggedIn(await server())
+])("after the clock was set %s, a token's dates follow it", async (_, shiftMs) => {
+  const { session } = await loggedIn(await server({ accessTokenTtlSeconds: 300 }))
   const early = await inFrontOf(session)
-  const leftMs = (await session.getToken()).expiresAt - Date.now()
   vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + shiftMs, shouldAdvanceTime: true })
   onTestFinished(() => void vi.useRealTimers())
   const late = await inFrontOf(session)
@@ -199,6 +198,6 @@ test.each([
 
   for (const date of dates) {
     expect(date - Date.now()).toBeGreaterThan(0)
-    expect(date - Date.now()).toBeLessThan(leftMs + 2_000)
+    expect(date - Date.now()).toBeLessThan(302_000)
   }
 })
