@@ -168,6 +168,7 @@ describe("a peer whose clock stood still", () => {
   test("hears from the others that its token has expired", async () => {
     const home = await cluster({ members: 3 })
     await home.refresh(0)
+    await home.runFor(MINUTE_MS)
     await home.refresh(2)
     home.world.setRoute({ refused: 1 })
     home.member(2).jumpClock(-NIGHT_MS)
