@@ -8,9 +8,12 @@ import {
   findMismatchedService,
   programsWithOldLibrary,
   initOptionsFor,
+  loginCommandOf,
   programWithFixedTokenUrl,
   tokenUrlSetting,
 } from "../src/commands/gateway/known-programs.ts"
+import { describeProviderMismatch } from "../src/commands/gateway/program.ts"
+import { settingsOf } from "../../../test/io/oauth/attempts.ts"
 import { loginInFileAt, remotesIn } from "../../gateway/src/program-file.ts"
 
 const GOOGLE = "https://oauth2.googleapis.com/token"
@@ -124,4 +127,23 @@ test("the options of `init` name the server and the client of a known program", 
   expect(initOptionsFor("auth.json", CODEX, codex)).toBe(
     "--issuer https://auth.openai.com --client-id app_1",
   )
+})
+
+test("the messages and commands for a program hide the query of its token URL", () => {
+  const url = "https://login.example/token?code=THE-KEY"
+  const text = `[box]\ntype = box\ntoken_url = ${url}\ntoken = {"refresh_token":"r"}\n`
+  const login = remotesIn(text)[0]!
+  const provider = settingsOf({ issuer: "https://other.example", clientId: "app" })
+  const server = { provider, tokenEndpoint: "https://other.example/token" }
+
+  const texts = [
+    initOptionsFor("rclone.conf", text, login),
+    loginCommandOf("rclone.conf", text, login),
+    describeProviderMismatch(server, { clientId: null, hasSecret: false }, url),
+  ]
+
+  for (const one of texts) {
+    expect(one).toContain("https://login.example/token?...")
+    expect(one).not.toContain("THE-KEY")
+  }
 })

@@ -23,11 +23,12 @@ test("a stored login is refreshed at a server that names another tenant, but a n
   expect(await session.getToken({ mode: "force" })).toMatchObject({ accessToken: "at2" })
 })
 
-test("the error about another client hides the query of the token endpoint", async () => {
+test("the status and the error about another client hide the query of the token endpoint", async () => {
   const tokenEndpoint = `${(await mockedServer()).issuer}/token?code=THE-KEY`
   const profile = directory()
   const session = await open({ profile, provider: { tokenEndpoint, clientId: "app" } })
   await session.login(TOKENS)
+  expect(session.status().server).toMatch(/\/token\?\.\.\.$/)
   await session.close()
 
   await expect(
