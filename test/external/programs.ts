@@ -37,7 +37,7 @@ export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> 
   alerts: { prometheus: "prometheus", promtool: "prometheus" },
   "{adopt,crash}": { strace: "strace" },
   relay: { ip: "iproute2 (and root)" },
-  machines: { ip: "iproute2 (and root)", unshare: "util-linux (and root)" },
+  "{machines,last-release}": { ip: "iproute2 (and root)", unshare: "util-linux (and root)" },
   laptops: { ip: "iproute2 (and root)", nft: "nftables", unshare: "util-linux (and root)" },
   service: { systemctl: "systemd", unshare: "util-linux (and root)" },
   container: { unshare: "util-linux (and root)" },
@@ -45,6 +45,13 @@ export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> 
   rclone: { rclone: "rclone", unshare: "util-linux (and root)" },
   "shared-rclone": {
     rclone: "rclone",
+    ip: "iproute2 (and root)",
+    unshare: "util-linux (and root)",
+  },
+  "ci-job": {
+    rclone: "rclone",
+    sshd: "openssh-server",
+    socat: "socat",
     ip: "iproute2 (and root)",
     unshare: "util-linux (and root)",
   },
