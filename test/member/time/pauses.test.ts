@@ -315,11 +315,12 @@ describe("a grace period is over after a pause", () => {
     await home.runFor(135_000)
     const before = home.sent.length
     home.world.network.partition(home.members.map(({ id }) => [id]))
-    // The resend is due when the last request can no longer arrive.
-    await home.runFor(20_000)
+    // The worker gave up at 130 s. The resend is due 150 s later, and waits a second for a quorum.
+    await home.runFor(REQUEST_LIFE_MS - 4_500)
     expect(home.sent).toHaveLength(before)
 
     await pause(home, 0, 20 * MINUTE_MS)
+    home.world.network.partition([home.members.map(({ id }) => id)])
     await keepUsing(home, 0, 5 * MINUTE_MS)
 
     expect(home.sent).toHaveLength(before)
