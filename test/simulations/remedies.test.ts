@@ -81,9 +81,10 @@ test.each([
   await home.runFor(MINUTE_MS)
   laptop.wake()
   home.use(laptop)
-  await home.runFor(MINUTE_MS)
 
-  expect(laptop.status().storageWitness).toBe("unreadable")
+  // A laptop with the sole vote then replaces the object.
+  const isRejected = (): boolean => laptop.status().storageWitness === "unreadable"
+  expect(await home.runUntil(isRejected, home.nowMs + MINUTE_MS)).toBe(true)
 })
 
 test.each([
