@@ -17,7 +17,9 @@ export function commentAsParagraphs(comment: string): readonly string[] {
             text
               .split(/\n(?=- )/)
               .map(proseOf)
-              .join("\n"),
+              .join("\n")
+              // Outside a table, a code span would show the backslash.
+              .replaceAll(String.raw`\|`, "|"),
           ),
     )
     .filter((paragraph) => paragraph !== "")

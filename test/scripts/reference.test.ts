@@ -79,6 +79,7 @@ test("the API reference has sections for entries that are too long for a row", (
   const lines = `${apiReference()}\n${entryReference()}`.split("\n")
 
   expect(lines.filter((line) => line.startsWith("|") && line.length > 400)).toEqual([])
+  expect(lines.filter((line) => !line.startsWith("|") && line.includes("\\|"))).toEqual([])
   expect(lines).toContain("### `session.setWitnessStorage`")
   expect(lines).toContain("#### `SessionOptions.key`")
 })
