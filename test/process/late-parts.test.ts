@@ -50,6 +50,9 @@ const NOT_CALLED = [
   /^(?:machine-keychain|endpoint-protected-resource|io-oauth-revoke|integrations-.*-mover)$/,
 ]
 
+/** Exports that no release reads from an `import()`, and that are gone. */
+const REMOVED_EXPORTS = new Set(["trustFor"])
+
 const libOf = (version: Version): string => join(releasedPackage(version).directory, "dist/lib")
 const todaysLib = (): string =>
   join(builtOnce("application", application), "application/node_modules/quorate/dist/lib")
@@ -190,7 +193,7 @@ async function runApplication(version: Version, loaded: readonly string[], recor
   expect(server.counters().tokensSentTwice).toBe(0)
 }
 
-/** `quorate run` serves an adopted program, a new device, and then today's `quorate witness`. */
+/** `quorate run` serves an adopted program, and then today's `quorate witness` and a new device. */
 async function runService(version: Version, loaded: readonly string[], record: string) {
   const one = await lab({ accessTokenTtlSeconds: 3_600 })
   one.command = releasedPackage(version).command
@@ -214,17 +217,17 @@ async function runService(version: Version, loaded: readonly string[], record: s
   await succeeds("login", "--import", one.file("new.json", JSON.stringify(await one.server.mint())))
   expect(await refreshLikeRclone(file)).toBe(200)
 
-  const { ticket } = JSON.parse(await succeeds("invite", "--json")) as { readonly ticket: string }
-  const laptop = ["--profile", join(one.directory, "laptop")]
-  await succeeds("join", ticket, "--listen", "127.0.0.1:0", ...laptop)
-  await succeeds("token", "--force", ...laptop)
-
   one.command = [process.execPath, join(todaysLib(), "entry.cjs")]
   const { code, stderr } = await one.run("witness", repositoryOf(one))
   expect(code === 0 ? "set up" : stderr).toMatch(
     WITHOUT_WITNESS.has(version) ? /restart this program/ : /^set up$/,
   )
-  await succeeds("token", "--force")
+
+  const { ticket } = JSON.parse(await succeeds("invite", "--json")) as { readonly ticket: string }
+  const laptop = ["--profile", join(one.directory, "laptop")]
+  await succeeds("join", ticket, "--listen", "127.0.0.1:0", ...laptop)
+  await succeeds("token", "--force", ...laptop)
+
   service.process.kill("SIGTERM")
   expect(await service.ended).toMatchObject({ code: 143 })
   expect(one.server.counters().tokensSentTwice).toBe(0)
@@ -256,7 +259,8 @@ for (const version of VERSIONS.slice(VERSIONS.indexOf("0.10.0"))) {
     expect(names).toContain("session-process-host")
     for (const name of names.filter((one) => today[one] !== "RESTART_NEEDED")) {
       expect(before[name], name).toBeTypeOf("object")
-      expect.soft(today[name], name).toMatchObject(before[name] as object)
+      const kept = Object.entries(before[name] ?? {}).filter(([one]) => !REMOVED_EXPORTS.has(one))
+      expect.soft(today[name], name).toMatchObject(Object.fromEntries(kept))
     }
   })
 
