@@ -107,12 +107,16 @@ test("an interrupted demonstration leaves nothing behind", { tags: "full" }, asy
   expect(filesLeft(temporary)).toEqual([])
 })
 
-/** Only the demonstration's own process takes itself for one on Windows. Its members don't. */
+/** Only the demonstration's own code sees Windows. Its members and its packages don't. */
 const AS_WINDOWS = [
   "--import",
   `data:text/javascript,${encodeURIComponent(`
     import { ChildProcess } from "node:child_process"
-    Object.defineProperty(process, "platform", { value: "win32" })
+    import { getCallSites } from "node:util"
+    const { platform } = process
+    Object.defineProperty(process, "platform", {
+      get: () => (getCallSites(2)[1]?.scriptName.includes("/cluster/") ? "win32" : platform),
+    })
     const { kill } = ChildProcess.prototype
     ChildProcess.prototype.kill = function (signal) {
       if (signal === "SIGSTOP" || signal === "SIGCONT") throw new Error("Unknown signal: " + signal)
