@@ -3,12 +3,14 @@
  * report. The report goes to stdout, and the progress to stderr.
  */
 
-import { mkdtempSync, realpathSync } from "node:fs"
+import { mkdtempSync, readdirSync, realpathSync } from "node:fs"
 import { homedir, hostname, tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { startAuthorizationServer } from "../cluster/authorization-server/start.ts"
+import { ROOT } from "../cluster/programs.ts"
 import { toolArguments } from "../cluster/tool-arguments.ts"
+import packageJson from "../package.json" with { type: "json" }
 import { isWitnessUrl, WITNESS_URL_RULE } from "../src/io/wire/options/witness-url.ts"
 import { application } from "../test/process/packed.ts"
 import { cleanUp } from "./trial/clean-up.ts"
@@ -48,7 +50,12 @@ const desk = new Device(entry, join(folder, "desk"), stop.signal)
 const laptop = new Device(entry, join(folder, "laptop"), stop.signal)
 try {
   const isPacked = await report.step("pack the package", async () => {
-    application(folder)
+    // Wine doesn't follow a link to its target's siblings, where the keychain's native code is.
+    const native = readdirSync(join(ROOT, "node_modules/@napi-rs")).map((name) => [
+      `@napi-rs/${name}`,
+      "",
+    ])
+    application(folder, { ...packageJson.dependencies, ...Object.fromEntries(native) })
     await desk.start(["--version"]).succeeded()
   })
   await runSteps(

@@ -114,18 +114,19 @@ async function killDuringRefresh({ desk, rotations, server }: Trial): Promise<vo
   await refresh(desk, server)
 }
 
+/** Without `run`, the inviter stays only for a few seconds, which a slow machine may exceed. */
 async function pair({ desk, laptop, report }: Trial, key: string): Promise<void> {
-  const invite = desk.start(["invite", "--json", ...LOOPBACK])
+  const member = desk.start(["run", "--json"])
   try {
-    const ticket = await invite.until("its ticket", (out) => /"ticket":"([^"]+)"/.exec(out)?.[1])
+    await member.until("its start", (output) => output.includes('"event":"started"'))
+    const { ticket } = await desk.run(["invite"])
     await laptop
-      .run(["join", "-", "--name", "laptop", "--key", key, ...LOOPBACK], `${ticket}\n`)
+      .run(["join", "-", "--name", "laptop", "--key", key, ...LOOPBACK], `${String(ticket)}\n`)
       .catch(nameUnknownKey(report))
-    await invite.succeeded()
+    await laptop.run(["token"])
   } finally {
-    await invite.kill()
+    await member.kill()
   }
-  await laptop.run(["token"])
 }
 
 /** No process of one device runs while the other refreshes. */
@@ -134,7 +135,7 @@ async function refreshAlone({ desk, laptop, server }: Trial, url: string): Promi
   for (const device of [laptop, desk, laptop]) await refresh(device, server)
 }
 
-/** The witness's object, and each device's test object (`witness-storage.ts`). */
+/** The witness's object and each device's test object, as the product names them. */
 async function objectNames(device: Device, clusterId: string): Promise<readonly string[]> {
   const { members } = (await device.run(["devices"])) as { members: readonly { id: string }[] }
   const nameOf = (what: string): string =>
