@@ -17,6 +17,7 @@ import { errorCodeOrNull } from "../../core/base/errors.ts"
 import { errorWithCode, waitFor } from "./answer.ts"
 import { addSystemAuthorities, authorities, nodeTls } from "./authorities.ts"
 import { proxyOf } from "./proxy.ts"
+import { nameCheckFor } from "./server-name.ts"
 import { parseTarget, type Target, targetOf } from "./target.ts"
 
 /** Node's own limit of 16 KiB is too small for some gateways, which add cookies and policies. */
@@ -100,6 +101,7 @@ export function dial(target: Target, proxy: string | null = null, hidesTls = fal
   const tls = {
     // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED can't send a secret to a forged server.
     rejectUnauthorized: true,
+    checkServerIdentity: nameCheckFor(nodeTls().checkServerIdentity),
     ALPNProtocols: ["http/1.1"],
     ...(isIP(host) === 0 && { servername: host }),
     ...(ca && { ca }),

@@ -131,6 +131,30 @@ describe.each(CASES)("%s, sent %s,", (_, route, send) => {
     expect(await sendTo(server)).toBe(200)
   })
 
+  test("sends nothing over a socket that a stub of `tls.connect` returns", async () => {
+    const [server, other] = [await tlsServer(), await elsewhere()]
+    replaceIn(tls, {
+      connect(options: ConnectionOptions) {
+        options.socket?.destroy()
+        const socket = other.open()
+        return socket.once("connect", () => socket.emit("secureConnect"))
+      },
+    })
+
+    expect(await sendTo(server)).toBe("FOREIGN_SOCKET")
+    expect(other.heard).toEqual([])
+  })
+
+  test("checks the server's name although the application has turned that off", async () => {
+    const server = await tlsServer()
+    replaceIn(tls, { checkServerIdentity: () => undefined })
+
+    expect(await sendTo(server)).toBe(200)
+    expect(await send("https://other.example/token", await proxyTo(server))).toBe(
+      "ERR_TLS_CERT_ALTNAME_INVALID",
+    )
+  })
+
   test("does its own handshake if a mock only pretends one on every socket", async () => {
     const [server, other] = [await tlsServer(), await elsewhere()]
     pretendHandshakes(other.open)

@@ -304,3 +304,10 @@ test("a proxy with TLS opens a tunnel only if its certificate is trusted", async
 
   expect(await read()).toBe("hello")
 })
+
+test("in the settings of Node's agent, an empty variable gives way to its other spelling", () => {
+  const [url, HTTPS_PROXY] = ["https://bucket.example", "http://proxy.example:3128"]
+
+  expect(ask(url, { https_proxy: "", HTTPS_PROXY })).toBe(HTTPS_PROXY)
+  expect(ask(url, { HTTPS_PROXY, no_proxy: "", NO_PROXY: "bucket.example" })).toBeNull()
+})

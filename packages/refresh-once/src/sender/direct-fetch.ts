@@ -10,8 +10,8 @@ import { once } from "node:events"
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http"
 import net from "node:net"
 import { Duplex, pipeline, type Readable } from "node:stream"
-import type { TLSSocket } from "node:tls"
 
+import { nameCheckFor } from "../../../../src/io/http/server-name.ts"
 import type { Fetch } from "../shared/types.ts"
 
 const CONNECT_MS = 25_000
@@ -80,16 +80,18 @@ async function requestOn(socket: net.Socket, options: RequestOptions): Promise<C
       setHost: false,
       createConnection: () => ((isTaken = true), socket),
     }).on("error", () => {})
-    const isOwn = isTaken && (await once(outgoing, "socket"))[0] === socket
-    if (isOwn && (socket as Partial<TLSSocket>).authorized !== false) return outgoing
+    if (isTaken && (await once(outgoing, "socket"))[0] === socket) return outgoing
     outgoing.destroy()
-    throw Object.assign(new Error("a library intercepts Node's connections"), {
-      code: "FOREIGN_SOCKET",
-    })
+    throw foreignSocket()
   } catch (error) {
     socket.destroy()
     throw error
   }
+}
+
+function foreignSocket(): Error {
+  const message = "a library intercepts Node's connections"
+  return Object.assign(new Error(message), { code: "FOREIGN_SOCKET" })
 }
 
 async function responseOf(incoming: IncomingMessage): Promise<Response> {
@@ -146,13 +148,15 @@ async function connect(url: URL, proxy: string | null, signal: AbortSignal): Pro
     const way = hidesTls ? streamOver(tunnelled ?? net.connect(to)) : tunnelled
     const through = way === null ? to : { host, socket: way }
     const servername = net.isIP(host) === 0 ? { servername: host } : {}
-    const checked = { ...through, ...servername, ...(ca && { ca }), rejectUnauthorized: true }
-    const socket = tls.connect(checked)
+    const checkServerIdentity = nameCheckFor(tls.checkServerIdentity)
+    const checks = { ...(ca && { ca }), checkServerIdentity, rejectUnauthorized: true }
+    const socket = tls.connect({ ...through, ...servername, ...checks })
     await ready(socket, "secureConnect")
-    if (socket.authorized || hidesTls) return socket
+    if (socket.authorized) return socket
+    socket.destroy()
+    if (hidesTls) throw foreignSocket()
     // Some mocks replace `connect` of every socket, and only pretend a handshake. If TLS runs over a
     // stream, they get encrypted bytes, and pass them on.
-    socket.destroy()
     return secured(ca, true)
   }
   return secured().catch((error: NodeJS.ErrnoException) => {
