@@ -176,6 +176,8 @@ export async function sendIfAllowed<Result>(
     if (verdict === "ask-quorum" && !hasConnected && !state.isInWindow) {
       const postponement = isGatewayError(history.lastStatus) ? await attempt.probe?.() : null
       if (postponement != null) return attempt.refuse(postponement, history)
+      // A member that has stopped during the probe must open no further connection.
+      if (isOver()) continue
       // Otherwise the network could return between a failed confirmation and the request, and each
       // retry during an outage of the server would cost a log entry or a read of the storage.
       const cause = await attempt.tryConnection()

@@ -50,3 +50,28 @@ test("a member that is closed, removed or restored while its request is being pr
   expect(alone.end?.type).toBe("unsent")
   expect(sent).toEqual([])
 })
+
+test("a member that is closed during a probe opens no further connection", async () => {
+  const lock = { number: 5, epoch: 1, generation: 1, doubt: { sends: 1 } }
+  const member = { isOver: false }
+  const failure = { key: { lock: 5, attempt: 1 }, exchange: { response: { status: 502 } } }
+  const options = {
+    stateMachine: {
+      state: { pair: { epoch: 1, generation: 1 }, lock, provider: null, spenders: [] },
+    },
+    endpoint: () => ({ interpret: () => Promise.resolve({ type: "in-doubt" }) }),
+    server: { read: () => ({ uptimeMs: 0, wallMs: 0 }) },
+    targets: { ofLock: () => null },
+    worker: { kept: () => [failure], latest: () => 0, sends: () => 1 },
+  }
+  const sender = new RefreshSender(senderOptions(options, {}, { isOver: () => member.isOver }))
+
+  const result = await sender.send(lock as never, {
+    hasConsent: false,
+    isPaused: () => false,
+    probe: () => ((member.isOver = true), Promise.resolve(null)),
+    tryConnection: () => expect.unreachable("it has connected"),
+  })
+
+  expect(result).toEqual({ type: "unsent", cause: "too_late" })
+})
