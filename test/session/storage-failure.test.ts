@@ -9,6 +9,7 @@ import { stageTexts } from "../../src/core/status/texts.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import {
   loginNotCommitted,
+  loginRequired,
   quorumNotFound,
   timedOut,
 } from "../../src/session/tokens/token-errors.ts"
@@ -105,4 +106,18 @@ test.each(["en", "zh-Hans"])("the error of a device without a vote says so, in %
   expect(describeError(timedOut(status), texts).text).toBe(
     describeStage(status, texts).text.replace(`desk${texts.or}laptop`, texts.votingDevice),
   )
+})
+
+test.for([
+  ["a timeout", timedOut, { stage: "connecting", cause: "in_doubt", suspects: ["b"] }],
+  ["a request to log in", loginRequired, { stage: "relogin", cause: "stuck", suspects: ["a"] }],
+] as const)("%s offers the takeover as the banner does", ([, errorOf, doubt]) => {
+  const texts = stageTexts("en", { open: stageTexts().openHolder })
+  const members = WITHOUT_STORAGE.members.map((one) => ({ ...one, name: texts.anotherDevice }))
+  const advised = { inDoubtSince: 1, quorum: true, storageWitness: "ok", takeoverAdvised: true }
+  const status = { ...WITHOUT_STORAGE, ...advised, ...doubt, members }
+  const { actions, text, title } = describeStage(status, texts)
+
+  expect(actions.at(-1)?.type).toBe("take-over")
+  expect(describeError(errorOf(status))).toMatchObject({ actions, text, title })
 })

@@ -15,6 +15,13 @@ const STORAGE: AdviceMember = {
   capability: "witness",
 }
 
+/** With these causes, a device that can't be reached may have the newer tokens. */
+const ON_ABSENT_DEVICE: ReadonlySet<string | null> = new Set([
+  "holder_away",
+  "spent_elsewhere",
+  "stuck",
+])
+
 /** Only the stage and its cause. Null if the error names no cause. */
 export function stageBehind({ code, kind, statusCause: cause }: ErrorFacts): StageStatus | null {
   const stage = kind === "login" || code === "NOT_A_MEMBER" ? "relogin" : "connecting"
@@ -31,16 +38,17 @@ export function statusBehind(error: ErrorFacts, texts: AllStageTexts): StageStat
   const status = stageBehind(lacksQuorum ? { ...error, statusCause: "no_quorum" } : error)
   if (status === null) return null
   const other = absent("other", texts.anotherDevice)
-  if (problem === "takeover_advised") return { ...status, takeoverAdvised: true }
   if (problem === "no_vote") {
     const voters = ["first", "second"].map((id) => absent(id, texts.votingDevice))
     const members = [{ ...SELF, role: "learner" } as const, ...voters, STORAGE]
     return { ...status, members, storageWitness: "ok" }
   }
   if (isOfStorage) return { ...status, members: [SELF, other, STORAGE], storageWitness: problem }
-  if (status.cause === "holder_away" || status.cause === "spent_elsewhere")
-    return { ...status, members: [SELF, other], suspects: [other.id] }
-  return status
+  const holder = ON_ABSENT_DEVICE.has(status.cause) && {
+    members: [SELF, other],
+    suspects: [other.id],
+  }
+  return { ...status, ...holder, takeoverAdvised: problem === "takeover_advised" }
 }
 
 function absent(id: string, name: string): AdviceMember {

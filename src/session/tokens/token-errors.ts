@@ -109,7 +109,8 @@ const STANDBY_HINT = "To continue on this device alone, call `login({ standby: t
 /** The error of a login that the cluster couldn't store. */
 export function loginNotCommitted(status: ClusterStatus): QuorateError {
   const message = "too few devices can be reached to store a new login"
-  const { hint, problem } = timedOut({ ...status, cause: "no_quorum", nextAttemptAt: null })
+  const waiting = { cause: "no_quorum", nextAttemptAt: null, takeoverAdvised: false }
+  const { hint, problem } = timedOut({ ...status, ...waiting })
   return new QuorateError("NO_QUORUM", "retryable", message, { hint, problem })
 }
 
@@ -167,7 +168,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {
     hint: hint === "" ? "see `status()`" : hint,
-    problem: quorumProblemOf(waiting),
+    problem: quorumProblemOf(waiting) ?? (advised === null ? undefined : "takeover_advised"),
     statusCause: status.cause ?? undefined,
   })
 }
