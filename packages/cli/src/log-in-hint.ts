@@ -13,7 +13,8 @@ export async function logInHint(profile: string): Promise<string | null> {
 
 /** True if the profile was set up with a token endpoint alone. */
 export async function hasNoLoginPage(profile: string): Promise<boolean> {
-  const record = await readProfileSettings(profile)
+  // The key may be locked or belong to an application, and a hint must not fail its command.
+  const record = await readProfileSettings(profile).catch(() => null)
   const { endpoints, settings } = record?.applications?.at(-1) ?? record?.provider ?? {}
   return settings?.issuer === null && (endpoints?.authorization ?? endpoints?.device) === undefined
 }
