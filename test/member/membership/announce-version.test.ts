@@ -12,11 +12,12 @@ function announcedTime(
   sure: boolean,
   learnt: boolean,
   loggingIn: boolean,
+  disputedMs = 0,
 ): number | null | undefined {
   const sent: PeerMessage[] = []
   const parts = {
     self: "a",
-    server: { sure, learnt, nowMs: () => 7 },
+    server: { sure, learnt, disputedMs, nowMs: () => 7 },
     stateMachine: { state: { epoch: 1, pair: { by: "a", generation: 1 } } },
     transport: { send: (_: string, message: PeerMessage) => sent.push(message) },
   }
@@ -32,4 +33,5 @@ test("a member tells its peers the time only if it knows it, and never a guess",
   expect(announcedTime(true, false, true)).toBe(7)
   expect(announcedTime(false, false, false)).toBe(null)
   expect(announcedTime(false, false, true)).toBe(null)
+  expect(announcedTime(true, true, false, 60_000)).toBe(null)
 })
