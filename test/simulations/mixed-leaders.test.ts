@@ -5,6 +5,8 @@ import { expect, test } from "vitest"
 
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { writtenLog } from "../../cluster/simulate/scenario/disk-state.ts"
+import { lastIndexOf } from "../../src/core/raft/durability.ts"
 import { releasedMembers } from "../released/released-member.ts"
 import { isBefore } from "../released/releases.ts"
 
@@ -81,3 +83,21 @@ test.each(
     expect(seen).toEqual(new Set([program.version, "today"]))
   },
 )
+
+test("a witness and a command of 0.11.0 don't pass the sole vote back and forth", async () => {
+  const program = released.find(({ version }) => version === "0.11.0")!
+  const cluster = await joined(program, ["a", "b"], [])
+  await cluster.finish(cluster.at(0).run("renounce", {}))
+  await cluster.runFor(MINUTE_MS)
+  const user = cluster.member(1)
+  do {
+    user.crash()
+    user.start(true)
+  } while (user.program === TODAY)
+  await cluster.runFor(MINUTE_MS)
+  const before = lastIndexOf(writtenLog(user))
+
+  await cluster.runFor(MINUTE_MS)
+
+  expect(lastIndexOf(writtenLog(user))).toBe(before)
+})
