@@ -78,7 +78,7 @@ test("the nemesis finds no broken rule in a short run", async () => {
   expect(filesLeft(temporary)).toEqual([])
 })
 
-test("with the default policy, the nemesis excuses the resend after a dropped response", async () => {
+test("with the default policy, a dropped response is no violation", async () => {
   // The third round of this seed drops the response to a request that is at the server.
   const { exit, stderr, stdout } = nemesis(
     "--policy",
