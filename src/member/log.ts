@@ -140,6 +140,8 @@ export function logPlannerInput(log: MaybeLog, input: PlannerInput): void {
         turn: input.lock.number,
         cause: input.cause,
       })
+    case "postponed":
+      return log.debug("the resend waits, because the probe has failed", { cause: input.cause })
     case "connect-ended":
       return log.debug("tried to connect to the server", { failure: input.failure })
     case "busy":
