@@ -16,6 +16,8 @@ import {
 export interface Disagreement {
   /** How far the other clock is ahead, in ms. */
   readonly aheadMs: number
+  /** The part of that which comes from jumps of the wall clock. A backward jump takes it back. */
+  readonly jumpedMs: number
   /** When it was noticed, by this member's time. */
   readonly sinceMs: number
   /** The date of the pair that the member had then. 0 if none. Absent if it wasn't opened yet. */
@@ -33,6 +35,9 @@ export interface SeenPair {
 /**
  * True if the pair was issued since the disagreement began. Its life is then the same by both
  * clocks. A pair that arrives late or before its date may have been issued during a pause.
+ *
+ * So may a peer's pair that passes, if it is dated within seconds of the pause's start. Refusing it
+ * would cause a series of refreshes, so the server is still asked (`ServerClock.unconfirmedMs`).
  */
 export function isSettledBy({ pairMs, sinceMs }: Disagreement, pair: SeenPair): boolean {
   const { isOwn, issuedAtMs, seenAtMs } = pair
@@ -45,7 +50,12 @@ export function isSettledBy({ pairMs, sinceMs }: Disagreement, pair: SeenPair): 
 
 /** Returns undefined if there is none, or it can't be read. */
 export function readDisagreement(stored: unknown): Disagreement | undefined {
-  const { aheadMs, pairMs, sinceMs } = (stored ?? {}) as Record<string, unknown>
+  const { aheadMs, jumpedMs, pairMs, sinceMs } = (stored ?? {}) as Record<string, unknown>
   if (typeof aheadMs !== "number" || typeof sinceMs !== "number") return undefined
-  return { aheadMs, sinceMs, pairMs: typeof pairMs === "number" ? pairMs : undefined }
+  return {
+    aheadMs,
+    jumpedMs: typeof jumpedMs === "number" ? jumpedMs : 0,
+    sinceMs,
+    pairMs: typeof pairMs === "number" ? pairMs : undefined,
+  }
 }

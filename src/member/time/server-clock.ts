@@ -106,6 +106,8 @@ export class ServerClock {
   #futureDates: readonly FutureDate[] = []
   /** Also one that is too small to count, because small jumps add up. */
   #disagreement: Disagreement | undefined
+  /** The disagreements that peers' pairs have settled since the server last told its time, in ms. */
+  #settledByPeersMs = 0
   #jumpedAtUptimeMs: number | null = null
   /** The latest time at uptime 0 that a peer has claimed against the server's. */
   #peerBaseMs = -Infinity
@@ -212,6 +214,11 @@ export class ServerClock {
     return aheadMs > CLOCK_UNCERTAINTY_MS ? aheadMs : 0
   }
 
+  /** Like {@link ServerClock.disputedMs}, but a peer's pair doesn't end it. See `isSettledBy`. */
+  get unconfirmedMs(): number {
+    return this.disputedMs + this.#settledByPeersMs
+  }
+
   /** See `ClockReadings.jumpedAtUptimeMs`. */
   get jumpedAtUptimeMs(): number | null {
     this.#lookAtWall()
@@ -267,23 +274,28 @@ export class ServerClock {
   #lookAtWall(): void {
     const wallBaseMs = this.#wallBaseMs()
     if (isNear(wallBaseMs, this.#wallSeenMs)) return
-    const jumpMs = Math.max(wallBaseMs - this.#wallSeenMs, 0)
+    const { aheadMs: knownAheadMs = 0, jumpedMs = 0 } = this.#disagreement ?? {}
+    // A backward jump only takes back earlier forward jumps, because a clock that is behind must
+    // still show a pause. A correction of that clock looks the same, and counts too.
+    const jumpMs = Math.max(wallBaseMs - this.#wallSeenMs, -jumpedMs)
     this.#wallSeenMs = wallBaseMs
     this.#revision += 1
     if (jumpMs > 0) this.#jumpedAtUptimeMs = this.#clock.uptimeMs()
     if (this.#sure || this.#disagreement !== undefined) {
-      const aheadMs = (this.#disagreement?.aheadMs ?? 0) + jumpMs
+      const aheadMs = knownAheadMs + jumpMs
       // If the time comes from the wall clock, there is no evidence of a later time than it shows.
       const mostMs = this.#source === "wall" ? wallBaseMs - this.#baseMs : Infinity
-      if (jumpMs > 0 || mostMs < aheadMs) this.#disagree(Math.min(aheadMs, mostMs))
+      if (jumpMs !== 0 || mostMs < aheadMs)
+        this.#disagree(Math.min(aheadMs, mostMs), jumpedMs + jumpMs)
     }
     this.notBefore(this.#clock.wallMs() + this.#aheadMs)
   }
 
   /** Another clock is this far ahead now. 0 ends a disagreement. */
-  #disagree(aheadMs: number): void {
+  #disagree(aheadMs: number, jumpedMs = 0): void {
     const since = { sinceMs: this.nowMs(), pairMs: this.#pairMs }
-    const next = aheadMs < 1 ? undefined : { aheadMs: Math.round(aheadMs), ...since }
+    const size = { aheadMs: Math.round(aheadMs), jumpedMs: Math.round(Math.min(jumpedMs, aheadMs)) }
+    const next = aheadMs < 1 ? undefined : { ...size, ...since }
     if (next !== this.#disagreement) this.#revision += 1
     this.#disagreement = next
   }
@@ -315,6 +327,9 @@ export class ServerClock {
     const seenAtMs = latestMs < issuedAtMs ? latestMs : this.nowMs()
     const pair = { issuedAtMs, seenAtMs, isOwn }
     if (this.#disagreement !== undefined && isSettledBy(this.#disagreement, pair)) {
+      // A member that has only accepted a peer's time agrees with the clock that dated the pair.
+      const mayHaveStoodStill = this.learnt || this.#disagreement.jumpedMs > 0
+      if (!isOwn && mayHaveStoodStill) this.#settledByPeersMs += this.disputedMs
       this.#disagree(0)
       tryOrNull(() => this.save())
     }
@@ -408,6 +423,7 @@ export class ServerClock {
     // more than one that is right to the second.
     if (Math.abs(baseMs - this.#baseMs) > uncertaintyMs) this.#move(baseMs)
     this.#disagree(0)
+    this.#settledByPeersMs = 0
     this.#source = "server"
     this.#sure = true
     this.#learntAtMs = this.#clock.uptimeMs()

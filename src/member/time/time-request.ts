@@ -7,8 +7,8 @@
  * The wait may first arrive from a storage witness, so `session/process/time-after-boot.ts`, which
  * runs before the member, can't know of it.
  *
- * It also asks while clocks disagree (`disagreement.ts`). The response spares an early refresh, or
- * tells the schedule that the token has expired.
+ * It also asks while clocks disagree (`disagreement.ts`), even if a peer's pair has settled that.
+ * The response spares an early refresh, or tells the schedule that the token has expired.
  */
 
 import type { Clock } from "../../core/ports/clock.ts"
@@ -37,7 +37,7 @@ export class TimeRequest {
   #requests = 0
   #nextMs = -Infinity
   /** The requests are counted anew for each disagreement. */
-  #disputedMs = 0
+  #unconfirmedMs = 0
 
   constructor(options: TimeRequestOptions) {
     this.#options = options
@@ -46,8 +46,8 @@ export class TimeRequest {
   /** Called when the log or the planner may have changed. Sets no timer. */
   update(): void {
     const { clock, owner, server } = this.#options
-    if (server.disputedMs > this.#disputedMs) this.#requests = 0
-    this.#disputedMs = server.disputedMs
+    if (server.unconfirmedMs > this.#unconfirmedMs) this.#requests = 0
+    this.#unconfirmedMs = server.unconfirmedMs
     if (this.#isSettled() || owner.isOver || owner.isCatchingUp) return
     if (this.#requests >= REQUESTS_MAX || clock.nowMs() < this.#nextMs) return
     if (!this.#isTokenDisputed() && (server.sure || !this.#isWaiting())) return
@@ -58,12 +58,12 @@ export class TimeRequest {
 
   #isSettled(): boolean {
     const { server } = this.#options
-    return server.sure && server.disputedMs === 0
+    return server.sure && server.unconfirmedMs === 0
   }
 
   #isTokenDisputed(): boolean {
     const { loginRunner, server } = this.#options
-    return server.disputedMs > 0 && loginRunner.token() !== null
+    return server.unconfirmedMs > 0 && loginRunner.token() !== null
   }
 
   #isWaiting(): boolean {

@@ -128,6 +128,24 @@ describe("after a pause of this machine", () => {
     expect(leftMs(home, 2)).toBeLessThan(0)
   })
 
+  test("the server's `Date` ends a token that a peer got as the pause began", async () => {
+    const home = await cluster({ members: 3 })
+    await home.refresh(2)
+    await home.runFor(MINUTE_MS)
+    home.member(2).pause()
+    await home.refresh(0)
+    await home.runFor(NIGHT_MS)
+    home.world.setRoute({ hidesDate: true })
+
+    home.member(2).wake()
+    await home.until("it has caught up", () => home.all("1.3"), MINUTE_MS)
+    home.world.setRoute({ hidesDate: false })
+    await keepUsing(home, 2, 5 * MINUTE_MS)
+
+    expect(home.sent).toHaveLength(3)
+    expect(leftMs(home, 2)).toBeCloseTo(55 * MINUTE_MS, -5)
+  })
+
   test.each(["shared", "standby"])("a session gets a new %s token", async (login) => {
     const home = await Scenario.withDevices({ invited: ["full"] })
     const guest = home.device(1)
@@ -208,6 +226,20 @@ describe("after a forward jump without a pause", () => {
 
     expect(home.sent).toHaveLength(1)
     expect(leftMs(home, reader.at)).toBeGreaterThan(50 * MINUTE_MS)
+  })
+
+  test.each([
+    ["strict", 0],
+    ["multi-use", 1],
+  ] as const)("without a quorum, a %s token is sent early %i times", async (type, requests) => {
+    const home = await cluster({ members: 3, policy: { type }, fallback: "eager" })
+    home.world.setRoute({ hidesDate: true })
+    home.world.network.partition(home.members.map(({ id }) => [id]))
+
+    home.member(0).jumpClock(NIGHT_MS)
+    await keepUsing(home, 0, 5 * MINUTE_MS)
+
+    expect(home.sent).toHaveLength(requests)
   })
 
   /** Each scene begins a wait with its last request, and returns how long that wait must be. */

@@ -418,3 +418,38 @@ test("small jumps of the wall clock add up, also between processes", () => {
 
   expect(disputedMs).toEqual([0, 0, 12_000])
 })
+
+describe("after the server has told the time", () => {
+  function told(skewMs: number) {
+    const { clock, open, scheduler } = machine(skewMs)
+    const server = open()
+    server.learn(answer(START + scheduler.nowMs, clock.wallMs()), server.read())
+    return { clock, open, server }
+  }
+
+  test.each([
+    ["a clock that swings doesn't add up", 0, Array(20).fill([-3_000, 3_000]).flat(), 0],
+    ["a backward jump takes back a forward one", 0, [8 * HOUR, -8 * HOUR], 0],
+    ["a pause counts on a clock that was behind", -8 * HOUR, [2 * HOUR], 2 * HOUR],
+    ["a pause counts if it is as long as the clock was behind", -HOUR, [HOUR], HOUR],
+    ["a pause counts on a clock that was set back", 0, [-8 * HOUR, 2 * HOUR], 2 * HOUR],
+  ])("%s, also between processes", (_, skewMs, jumps: number[], disputedMs) => {
+    const { clock, open } = told(skewMs)
+
+    for (const jumpMs of jumps) {
+      clock.jumpWall(jumpMs)
+      open().save()
+    }
+
+    expect(open().disputedMs).toBe(disputedMs)
+  })
+
+  test("a backward jump doesn't take back a peer's later time", () => {
+    const { clock, server } = told(0)
+    server.acceptPeerTime(server.nowMs() + HOUR)
+
+    clock.jumpWall(-8 * HOUR)
+
+    expect(server.disputedMs).toBe(HOUR)
+  })
+})

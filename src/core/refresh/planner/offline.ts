@@ -233,7 +233,9 @@ export class LocalFallbackRefresh {
       refreshesLocally({ fallback: view.fallback, hasStandby, policy }) && !isFutile
     if (!isAutomatic && !this.#isAllowedOnce) return Infinity
     const margin = Math.min(SEND_BEFORE_END_MS, pair.lifetimeMs / 10)
-    const endsMs = expiresAtMs(pair) - issueDateErrorMs(pair, at)
+    // Without the lock, the request may be a reuse. A disputed time doesn't bring that risk forward.
+    const evidence = policy === "multi-use" ? at : { ...at, disputedMs: 0 }
+    const endsMs = expiresAtMs(pair) - issueDateErrorMs(pair, evidence)
     const due = force || this.#isAllowedOnce ? -Infinity : endsMs - margin
     return Math.max(this.fromMs, at.now + (due - at.wall), this.heldUntil(at) ?? -Infinity)
   }
