@@ -19,6 +19,11 @@ import { SCRATCH_PREFIX } from "./scratch-repository.ts"
 
 /** How long the connection stays open after a call, in seconds. */
 const PERSIST_S = 5
+/**
+ * How long ssh tries each of the host's addresses, in seconds. It is less than the deadline of a
+ * call, so that ssh gets to IPv4 where IPv6 is dropped silently.
+ */
+const CONNECT_S = 15
 /** How long ssh may take to end the connection, in ms. That needs no network. */
 const EXIT_MS = 1_000
 /** The first word of a command that starts OpenSSH. git recognizes it by that name too. */
@@ -56,9 +61,11 @@ export class SshConnection {
   ): Promise<T> {
     // The order is git's own.
     const given = env["GIT_SSH_COMMAND"] || configured || shellWord(env["GIT_SSH"] || "ssh")
-    // Nobody would see a question for a passphrase or about the host's key. There is no
-    // `ConnectTimeout`: it counts for each address, and on macOS it turns off VPN on demand.
-    const command = withOptions(given, "-o BatchMode=yes")
+    // On macOS, `ConnectTimeout` turns off VPN on demand.
+    const keepsTimeout = process.platform === "darwin" || /ConnectTimeout/i.test(given)
+    const limit = keepsTimeout ? "" : ` -o ConnectTimeout=${CONNECT_S}`
+    // Nobody would see a question for a passphrase or about the host's key.
+    const command = withOptions(given, `-o BatchMode=yes${limit}`)
     const unshared = OPENSSH.test(given) ? { ...env, GIT_SSH_COMMAND: command } : env
     // OpenSSH for Windows can't share a connection.
     if (process.platform === "win32") return call(unshared)

@@ -20,6 +20,7 @@ import { gitError } from "../../../src/io/witness-storage/git-error.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { runGit } from "../../../src/io/witness-storage/run-git.ts"
 import { inScratchRepository } from "../../../src/io/witness-storage/scratch-repository.ts"
+import { SshConnection } from "../../../src/io/witness-storage/ssh-connection.ts"
 import { isPosix } from "../../helpers/portable.ts"
 import { removeFolder } from "../../helpers/folders.ts"
 
@@ -168,14 +169,29 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     await expect(read).rejects.toThrow("git didn't finish in time: Confirm user presence")
   })
 
-  test.runIf(isPosix)(
-    "ssh keeps its own timeout, and a port that it gives up on may be blocked",
-    async () => {
-      stubSsh(
-        `case "$*" in *ConnectTimeout=*) ;; *) echo "ssh: connect to host localhost port 22: Connection timed out" >&2;; esac; exit 255`,
-      )
-      const read = gitStorage("git@localhost:private.git", "object", never).read()
-      await expect(read).rejects.toThrow(/port 22: .* blocks SSH/)
+  test
+    .runIf(isPosix)
+    .for([
+      "ssh: connect to host localhost port 22: Connection timed out",
+      "Connection timed out during banner exchange",
+    ])("after %j the port may be blocked", async (said) => {
+    stubSsh(`echo "${said}" >&2; exit 255`)
+    const read = gitStorage("git@localhost:private.git", "object", never).read()
+    await expect(read).rejects.toThrow(/timed out.* blocks SSH/)
+  })
+
+  test.for([
+    ["linux", "ssh", ["ConnectTimeout=15"]],
+    ["linux", "ssh -o ConnectTimeout=3", ["ConnectTimeout=3"]],
+    ["darwin", "ssh", []],
+  ] as const)(
+    "on %s, the command %j runs with the timeouts %j",
+    async ([platform, given, limits]) => {
+      const spy = vi.spyOn(process, "platform", "get").mockReturnValue(platform)
+      const env = await new SshConnection()
+        .use({}, given, async (one) => one)
+        .finally(() => spy.mockRestore())
+      expect(env["GIT_SSH_COMMAND"]?.match(/ConnectTimeout=\d+/g) ?? []).toEqual(limits)
     },
   )
 
