@@ -18,12 +18,13 @@ import { Device } from "./trial/device.ts"
 import { Report } from "./trial/report.ts"
 import { runSteps } from "./trial/steps.ts"
 
-const USAGE = `usage: npm run trial [-- URL]
+const USAGE = `usage: npm run -s trial [-- URL]
 
 Takes the packed package through the keychain, a kill during a refresh, a pairing and a storage
 witness, against the test server on this machine. Prints a report without secrets.
 
-  URL  a hosted git repository or bucket to use as the witness, instead of a local repository`
+  URL  a hosted git repository or bucket to use as the witness, instead of a local repository.
+       Without -s, npm prints the URL above the report, including any token in it`
 
 const [url = null, ...others] = toolArguments(USAGE, { allowPositionals: true }).positionals
 if (others.length > 0 || (url !== null && !isWitnessUrl(url))) {
