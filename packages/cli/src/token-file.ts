@@ -18,7 +18,7 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs"
-import { join } from "node:path"
+import { basename, dirname, join } from "node:path"
 
 import { authorizationHeaderValue } from "#http/authorization"
 import { tryOrNull, errorCodeOrNull, type QuorateError } from "#base/errors"
@@ -34,6 +34,8 @@ import { cliUsageError } from "./failure.ts"
 
 interface TokenFile {
   readonly path: string
+  /** The path with its links. 0.11.0 and older noted a new file by it. */
+  readonly named: string
   /** Builds the file's text for a token. */
   readonly text: (token: Token) => string
   /**
@@ -54,8 +56,11 @@ export function parseTokenFileOption(file: string, format = "plain", isInPlace =
   if (stat !== undefined && !stat.isFile())
     throw cliUsageError(`--write-token: ${named} isn't a file`)
   // Replace the file that a link points to, not the link.
-  const path = stat === undefined ? named : realpathSync(named)
-  return { path, text: formatter(format), isInPlace }
+  const path =
+    stat === undefined
+      ? (tryOrNull(() => join(realpathSync(dirname(named)), basename(named))) ?? named)
+      : realpathSync(named)
+  return { path, named, text: formatter(format), isInPlace }
 }
 
 function formatter(format: string): TokenFile["text"] {
@@ -97,7 +102,7 @@ export async function keepTokenFile(
   { output, profile, signal }: Pick<Context, "output" | "profile" | "signal">,
   report: (error: unknown) => void,
 ): Promise<void> {
-  const { isInPlace, path, text } = file
+  const { isInPlace, named, path, text } = file
   let written: string | null = null
   let warned: string | null = null
   /** Copies the content unless it is quorate's. Returns its digest if it is. */
@@ -105,7 +110,7 @@ export async function keepTokenFile(
     const content = readIfPresent(path)
     if (content.length === 0) return undefined
     const digest = digestOf(content)
-    if (isOwn(readNote(noteOf(profile, path)), digest)) return digest
+    if ([path, named].some((one) => isOwn(readNote(noteOf(profile, one)), digest))) return digest
     const warning = backUp(path, content)
     if (warning !== warned) output.note(warning)
     warned = warning

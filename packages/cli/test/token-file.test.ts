@@ -6,6 +6,7 @@ import {
   readdirSync,
   readFileSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs"
 import { join } from "node:path"
@@ -49,7 +50,7 @@ test.each<[ErrorCode, boolean]>([
 })
 
 /** Writes one token into the file. */
-async function writeOnce(path: string, isInPlace = false): Promise<void> {
+async function writeOnce(path: string, isInPlace = false, profile = directory()): Promise<void> {
   const ended = new AbortController()
   const getToken = async (): Promise<object> => ({ accessToken: "at-2", expiresAt: 9e15 })
   const session = { getToken, subscribe: () => () => {} } as unknown as Session
@@ -57,7 +58,7 @@ async function writeOnce(path: string, isInPlace = false): Promise<void> {
   await keepTokenFile(
     session,
     parseTokenFileOption(path, "plain", isInPlace),
-    contextOf(ended),
+    contextOf(ended, profile),
     (error) => {
       errors.push(error)
       ended.abort()
@@ -124,6 +125,24 @@ test.each([
 ])("the token of a token file is checked %s", (_, leftMs, waitMs) => {
   expect(nextCheckMs(leftMs)).toBe(waitMs)
 })
+
+test.runIf(isPosix).for(["exists", "is made later"])(
+  "a token under a linked folder that %s isn't taken for foreign content",
+  async (when) => {
+    const [folder, profile, link] = [directory(), directory(), join(directory(), "link")]
+    if (when === "exists") symlinkSync(folder, link)
+    const file = parseTokenFileOption(join(link, "token"))
+    if (when !== "exists") symlinkSync(folder, link)
+    const ended = new AbortController()
+    const getToken = async (): Promise<object> => ({ accessToken: "at-1", expiresAt: 9e15 })
+    const session = { getToken, subscribe: () => () => {} } as unknown as Session
+    await keepTokenFile(session, file, contextOf(ended, profile), () => ended.abort())
+
+    await writeOnce(join(when === "exists" ? folder : link, "token"), false, profile)
+
+    expect(readdirSync(folder)).toEqual(["token"])
+  },
+)
 
 describe("content that quorate didn't write", () => {
   const KEY = '{"other-provider":"its-api-key"}'
