@@ -7,6 +7,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 
 import { tryOrNull } from "#base/errors"
+import { withQueryAdvice } from "#base/shown-url"
 import { shellWord } from "#base/typed"
 import { writeDurably } from "#files/change-file"
 import { isJsonObject, parseJson } from "#oauth/json"
@@ -25,6 +26,8 @@ export interface ProgramNote {
 }
 
 export interface Adoption {
+  /** The place of the placeholder in the file. */
+  readonly at: string
   /** The options with which `adopt` finds the login in the file again. */
   readonly options: readonly string[]
   /** The URL at which the program has to ask for tokens. */
@@ -113,5 +116,7 @@ export function programLoginHint(profile: string): string | null {
   if (note === undefined) return null
   const command = note.adoption?.loginCommand
   const how = command === undefined ? ", at its own token URL" : `: \`${command}\``
-  return `log in with the program${how}. Then run \`${adoptCommand(profile, note)}\``
+  return withQueryAdvice(
+    `log in with the program${how}. Then run \`${adoptCommand(profile, note)}\``,
+  )
 }

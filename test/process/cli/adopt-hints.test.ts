@@ -3,13 +3,15 @@
 // Follows what `adopt`, `status` and `doctor` say about a program, from an empty home to a working
 // program, and again after its grant has ended or it has logged out.
 
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
 
 import { freePort } from "../../../cluster/free-port.ts"
+import { clientForFile } from "../../../packages/gateway/src/adopted.ts"
 import { remotesIn } from "../../../packages/gateway/src/program-file.ts"
+import { writeNote } from "../../../packages/gateway/src/program-notes.ts"
 import { stateIn } from "../../helpers/portable.ts"
 import { adoptingLab, refreshLikeRclone } from "./adopting.ts"
 import { type Lab, lab } from "./quorate.ts"
@@ -197,4 +199,98 @@ test("`status` doesn't take the server of another entry for the program's gatewa
   const { value } = await one.json("status")
 
   expect(value["programs"]).toEqual([{ file, gateway: at[1], gateway_runs: true }])
+})
+
+const OF_OTHER_LOGIN = "quorate-refresh-of-another-login"
+
+/** An adopted JSON file with the entry `a`, and an entry `b` of another login. */
+async function adoptedJson() {
+  const { at, one } = await adoptingLab()
+  const { refresh_token: token } = await one.server.mint()
+  const entries = { a: { token, url: one.server.tokenEndpoint }, b: { token: OF_OTHER_LOGIN } }
+  const file = realpathSync(one.file("auth.json", JSON.stringify(entries)))
+  const adopt = ["adopt", file, "--at", "/a/token", ...at]
+  expect(await one.run(...adopt, "--token-url-at", "/a/url", "--yes")).toMatchObject({ code: 0 })
+  const entry = (): typeof entries.a => (JSON.parse(read(file)) as typeof entries).a
+  const setToken = (next: string): void =>
+    writeFileSync(file, read(file).replace(entry().token, next))
+  /** Leaves only what 0.11.0 noted. */
+  const ageNote = (): void => writeNote(join(one.profile, "gateway"), clientForFile(file), { file })
+  return { adopt, ageNote, at, entry, file, one, setToken }
+}
+
+test("`release` leaves the token URL of an entry that another login has adopted since", async () => {
+  const { file, one, setToken } = await adoptedJson()
+  setToken(`${OF_OTHER_LOGIN}-too`)
+  const before = read(file)
+
+  expect(await one.run("release", file, "--yes")).toMatchObject({ code: 0 })
+
+  expect(read(file)).toBe(before)
+})
+
+test("another login's placeholder in the file hides neither a logout nor the token URL", async () => {
+  const { entry, file, one, setToken } = await adoptedJson()
+  setToken("its-own")
+
+  expect((await one.run("status")).stdout).toContain("has lost its placeholder")
+  await one.run("release", file, "--yes")
+  expect(entry().url).toBe(one.server.tokenEndpoint)
+})
+
+test("`release` restores a token URL that 0.11.0 wrote, after an `adopt` without --token-url-at", async () => {
+  const { adopt, ageNote, entry, file, one } = await adoptedJson()
+  ageNote()
+
+  const again = await one.run(...adopt, "--yes")
+  await one.run("release", file, "--yes")
+
+  expect(entry().url).toBe(one.server.tokenEndpoint)
+  expect(again.stdout).toContain("uses quorate already")
+})
+
+test("a declined `adopt` leaves the placeholder that 0.11.0 made valid for copies of the file", async () => {
+  const { adopt, ageNote, entry, one, setToken } = await adoptedJson()
+  const { token, url } = entry()
+  ageNote()
+  setToken("its-own")
+
+  expect(await one.run(...adopt)).toMatchObject({ code: 2 })
+
+  const body = new URLSearchParams({ grant_type: "refresh_token", refresh_token: token })
+  expect((await fetch(url, { method: "POST", body })).status).toBe(200)
+})
+
+test("after the program's own login, the URL of --gateway isn't taken for its server", async () => {
+  const { at, one, session, settings } = await adoptingLab()
+  const { file } = await settings("rclone.conf")
+  writeFileSync(
+    file,
+    read(file)
+      .replace("box", "other")
+      .replace(/token_url.*\n/, ""),
+  )
+  await one.run("adopt", file, "--yes", ...at)
+  await session.logout()
+  await logInLikeRclone(one, file)
+
+  const first = await one.run("adopt", file, "--profile", join(one.directory, "none"), ...at)
+  const again = await one.run("adopt", file, "--yes", ...at)
+
+  expect(first.stderr).toContain("init --issuer URL")
+  expect(again).toMatchObject({ code: 0 })
+  expect(remotesIn(read(file))[0]?.tokenUrl).toBe(`${at[1]}/oauth/token`)
+})
+
+test("the first hint says to put a hidden query back, and names no local profile for the other device", async () => {
+  const one = await lab()
+  const remote = `client_id = a\ntoken_url = ${one.server.tokenEndpoint}?code=THE-KEY`
+  const file = one.file("rclone.conf", `[files]\n${remote}\ntoken = {"refresh_token":"its-own"}\n`)
+
+  const { stderr } = await one.run("adopt", file, "--profile", join(one.directory, "none"))
+  const init = await one.run(...commandIn(stderr, "init"))
+
+  expect(stderr).not.toContain("THE-KEY")
+  expect(stderr).toMatch(/query back.*`quorate invite` there and `quorate --profile \S+ up` here/)
+  expect(init).toMatchObject({ code: 2, stderr: expect.stringContaining("query back") })
 })
