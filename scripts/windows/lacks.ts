@@ -7,6 +7,10 @@
  * There is no remedy for the following: a second server can get the same pipe, which Windows
  * rejects. `whoami` and `icacls` don't say who may read a folder. `schtasks` starts no task. `cmd`
  * can't run commands that npm has installed. There is no git.
+ *
+ * As a working directory, `/` is Linux's root, the drive `Z:`. So quorate's background processes run
+ * on another drive than their parents, and would find Linux's `/etc` and `/proc` there. This is left
+ * as it is, because it reveals code that depends on the current drive.
  */
 
 import childProcess from "node:child_process"

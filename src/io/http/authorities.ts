@@ -49,7 +49,9 @@ export function readAuthorities(): boolean {
   const { NODE_EXTRA_CA_CERTS: extra = "", SSL_CERT_FILE: bundle } = process.env
   // This flag of Node forbids the system's store.
   const usesOnlyBundled = hasFlag("--use-bundled-ca")
-  const bundles = usesOnlyBundled ? [] : bundle === undefined ? BUNDLES : [bundle]
+  // On Windows these paths would lead to `C:\etc`, which any user may create.
+  const usual = process.platform === "win32" ? [] : BUNDLES
+  const bundles = usesOnlyBundled ? [] : bundle === undefined ? usual : [bundle]
   const version = [extra, ...bundles].map((file) => tryOrNull(() => statSync(file).mtimeMs)).join()
   if (found?.version === version) return false
   // Node reads these files only once in a process, but they are renewed.

@@ -1,11 +1,11 @@
 /** Implements the port `Clock` with the machine's own clocks. */
 
-import { readFileSync } from "node:fs"
 import { uptime } from "node:os"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
+import { readSystemFile } from "./system-files.ts"
 
 /** The resolution of `os.uptime()`: a second on macOS, and a scheduler tick elsewhere. */
 const TICK_MS = process.platform === "darwin" ? 1_100 : 20
@@ -84,7 +84,7 @@ export function refinedUptime(): () => number {
 export function readBootId(): string | null {
   if (systemUptimeMs() === null && !fineClockCountsSleep())
     return `process ${process.pid} at ${Date.now()}`
-  return tryOrNull(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim())
+  return readSystemFile("/proc/sys/kernel/random/boot_id")
 }
 
 /** Undefined until it was read. */

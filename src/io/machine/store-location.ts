@@ -5,21 +5,22 @@
  */
 
 import { hash } from "node:crypto"
-import { readFileSync, statSync } from "node:fs"
+import { statSync } from "node:fs"
 
-import { tryOrNull } from "../../core/base/errors.ts"
+import { readSystemFile } from "./system-files.ts"
 
 /**
  * Returns two marks for a file's place. One depends on the machine, and stays the same after
  * restarts and renames. The other depends on the machine's current boot. It is the same for a
  * machine and its containers, which can share a directory although they have different machine IDs.
- * If a store is still in its old place, at least one of the marks is the same.
+ * If a store is still in its old place, at least one of the marks is the same. Windows has neither
+ * ID, so only the file's number counts there.
  */
 export function fileLocationFingerprints(file: string): readonly string[] {
   // The device is left out, because its number may change at each boot.
   const { ino } = statSync(file, { bigint: true })
   return ["/etc/machine-id", "/proc/sys/kernel/random/boot_id"].map((path) => {
-    const id = tryOrNull(() => readFileSync(path, "utf8").trim()) ?? ""
+    const id = readSystemFile(path) ?? ""
     return hash("sha256", `${id} ${ino}`).slice(0, 32)
   })
 }

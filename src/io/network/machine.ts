@@ -6,10 +6,10 @@
  */
 
 import { hash } from "node:crypto"
-import { readFileSync } from "node:fs"
 import { uptime } from "node:os"
 
 import { tryOrNull } from "../../core/base/errors.ts"
+import { readSystemFile } from "../machine/system-files.ts"
 import { hostName, isWsl } from "../machine/system-names.ts"
 
 /** Names that many machines have. */
@@ -35,7 +35,7 @@ export function bootMinute(): number | null {
 }
 
 export function isContainer(): boolean {
-  const mounts = tryOrNull(() => readFileSync("/proc/self/mountinfo", "utf8"))
+  const mounts = readSystemFile("/proc/self/mountinfo")
   // Docker, Podman and Kubernetes put a file of their own there.
   return / \/etc\/hosts /.test(mounts ?? "") || isWsl()
 }

@@ -7,13 +7,11 @@
  * the login when a used token is sent again.
  */
 
-import { readFileSync } from "node:fs"
-
-import { tryOrNull } from "../../core/base/errors.ts"
 import { RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import type { MachineLock } from "../../core/ports/machine-lock.ts"
+import { readSystemFile } from "../../io/machine/system-files.ts"
 
 export interface SafeExitOptions {
   readonly coordinator: Pick<Coordinator, "status" | "suspend">
@@ -73,7 +71,7 @@ const SMALL_INIT = /^(?:tini|docker-init|dumb-init|catatonit|podman-init)/
 function endsContainer(): boolean {
   if (process.pid === 1) return true
   if (process.ppid !== 1) return false
-  return SMALL_INIT.test(tryOrNull(() => readFileSync("/proc/1/comm", "utf8")) ?? "")
+  return SMALL_INIT.test(readSystemFile("/proc/1/comm") ?? "")
 }
 
 function isRefreshing({ cause, holder, members }: ClusterStatus): boolean {

@@ -10,6 +10,7 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import type { TokenResponse } from "../../core/oauth/types.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
+import { hasUnixPaths } from "../../io/machine/system-files.ts"
 import type { Session } from "../types.ts"
 import { loadPrimaryCode } from "./load-primary.ts"
 import { WARM_UP_PREFIX } from "./restored-store.ts"
@@ -56,7 +57,7 @@ export function prepare(open?: OpenUnlogged): Promise<void> {
 
 async function loadAndWarmUp(open: OpenUnlogged | undefined): Promise<void> {
   await loadPrimaryCode(() => pause(PAUSE_FOR_APPLICATION_MS))
-  if (open !== undefined && existsSync(STAGE)) await warmUp(open)
+  if (open !== undefined && hasUnixPaths() && existsSync(STAGE)) await warmUp(open)
 }
 
 /** Leaves no timer, file or packet behind. */

@@ -4,7 +4,7 @@ import os from "node:os"
 import { expect, test } from "vitest"
 
 import { isContainer, machineHash } from "../../../src/io/network/machine.ts"
-import { replaceIn } from "../machine/imitated.ts"
+import { imitate, replaceIn } from "../machine/imitated.ts"
 
 /** Returns what a computer with this name sends. */
 function hashOf(clusterId: string, hostname: string): string | undefined {
@@ -27,6 +27,7 @@ test("a name that many machines have does not identify a machine", () => {
 })
 
 test("a member recognises that it runs in a container or in WSL", () => {
+  imitate("linux")
   const disk = "27 1 254:0 / / rw,relatime - ext4 /dev/vda rw"
   const file = "/run/containers/storage/overlay-containers/79369fe/userdata/hosts"
   const podman = `${disk}\n169 163 254:0 ${file} /etc/hosts rw,relatime - ext4 /dev/vda rw`

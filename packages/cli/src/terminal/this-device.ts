@@ -1,8 +1,6 @@
 /** What texts call this device, such as "this laptop". */
 
-import { readFileSync } from "node:fs"
-
-import { tryOrNull } from "#base/errors"
+import { readSystemFile } from "#internal/io/machine/system-files"
 import { hostName } from "#internal/io/machine/system-names"
 
 /** Portable, laptop, notebook, sub-notebook, convertible, detachable (SMBIOS §7.4.1). */
@@ -11,7 +9,7 @@ const LAPTOPS: ReadonlySet<string> = new Set(["8", "9", "10", "14", "31", "32"])
 const LAPTOP_NAME = /macbook|^laptop/i
 
 export function thisDevice(): string {
-  const chassis = tryOrNull(() => readFileSync("/sys/class/dmi/id/chassis_type", "utf8"))
-  const isLaptop = chassis === null ? LAPTOP_NAME.test(hostName()) : LAPTOPS.has(chassis.trim())
+  const chassis = readSystemFile("/sys/class/dmi/id/chassis_type")
+  const isLaptop = chassis === null ? LAPTOP_NAME.test(hostName()) : LAPTOPS.has(chassis)
   return isLaptop ? "this laptop" : "this device"
 }
