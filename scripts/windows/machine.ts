@@ -4,7 +4,7 @@
  * tenth of the time.
  */
 
-import { execFileSync, spawn } from "node:child_process"
+import { execFileSync, spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
 import {
   closeSync,
@@ -25,7 +25,7 @@ import {
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 
-import { packed } from "../../test/process/packed.ts"
+import { pack } from "../../test/process/packed.ts"
 import pinned from "../node/package.json" with { type: "json" }
 import { ROOT } from "../../cluster/programs.ts"
 import { libraryWithoutCode, withoutPlaceholders } from "./lacks.ts"
@@ -78,7 +78,8 @@ export class Windows {
 
   /** Ends everything that runs in Wine. */
   end(): void {
-    execFileSync("wineserver", ["-k"], { env: this.#environment(), stdio: "ignore" })
+    // This fails if nothing runs any more.
+    spawnSync("wineserver", ["-k"], { env: this.#environment(), stdio: "ignore" })
   }
 
   #installSystem(): void {
@@ -119,7 +120,7 @@ export class Windows {
     // Node doesn't run TypeScript files inside a `node_modules` directory, and Wine's files may be
     // in one. So the package is built here.
     const draft = mkdtempSync(join(tmpdir(), "quorate-packed-"))
-    copyFileSync(packed(draft), join(this.#c, "quorate.tgz"))
+    copyFileSync(pack(draft), join(this.#c, "quorate.tgz"))
     rmSync(draft, { recursive: true })
     const args = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"]
     const files = execFileSync("git", args, { cwd: ROOT, encoding: "utf8" }).split("\0")

@@ -35,11 +35,15 @@ function npm(cwd: string, ...args: readonly string[]): string {
   return execFileSync("npm", args, { cwd, encoding: "utf8", shell: process.platform === "win32" })
 }
 
-function pack(directory: string): void {
+const TARBALL = `quorate-${packageJson.version}.tgz`
+
+/** Packs the checkout as it is now. @returns the path of the tarball, in `directory`. */
+export function pack(directory: string): string {
   const copy = join(directory, "copy")
   for (const part of PARTS) cpSync(join(ROOT, part), join(copy, part), { recursive: true })
   symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"), "junction")
   npm(copy, "pack", "--silent", "--pack-destination", "..")
+  return join(directory, TARBALL)
 }
 
 /**
@@ -47,9 +51,7 @@ function pack(directory: string): void {
  * packed once per run. @returns the path of the copy.
  */
 export function packed(directory: string): string {
-  const made =
-    process.env["QUORATE_PACKED"] ??
-    join(builtOnce("package", pack), `quorate-${packageJson.version}.tgz`)
+  const made = process.env["QUORATE_PACKED"] ?? join(builtOnce("package", pack), TARBALL)
   copyFileSync(made, join(directory, basename(made)))
   return join(directory, basename(made))
 }
