@@ -1,11 +1,12 @@
 // @module-tag smoke
 
 import { once } from "node:events"
-import { createServer } from "node:http"
+import { createServer, type ServerResponse } from "node:http"
 import { type AddressInfo, createServer as createNetServer } from "node:net"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
+import { remainingLifetimeMs } from "../../../src/core/base/expiry.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
 import { GatewayCoordinator } from "../src/gateway/coordinator.ts"
 
@@ -77,6 +78,41 @@ test("a gateway's client has the newest token in its status, even if the gateway
   await coordinator.close()
   gateway.closeAllConnections()
   gateway.close()
+})
+
+test("a gateway's client takes a corrected life of the same token, also after a jump of its own clock", async () => {
+  let wallMs = 1_800_000_000_000
+  const clock = { ...systemClock, uptimeMs: () => 0, wallMs: () => wallMs }
+  const gateway = createServer().listen(0, "127.0.0.1")
+  await once(gateway, "listening")
+  const { port } = gateway.address() as AddressInfo
+  const address = { url: `http://127.0.0.1:${port}`, secret: "x" }
+  const coordinator = new GatewayCoordinator({ address, clock })
+  onTestFinished(async () => {
+    await coordinator.close()
+    gateway.closeAllConnections()
+    gateway.close()
+  })
+  const livesMs: number[] = []
+  coordinator.subscribe((event) => {
+    if (event.type === "token" && event.token) livesMs.push(remainingLifetimeMs(event.token, clock))
+  })
+  void coordinator.start()
+  const [, stream] = (await once(gateway, "request")) as [unknown, ServerResponse]
+  stream.writeHead(200, { "content-type": "text/event-stream" })
+  const token = { access_token: "a", token_type: "Bearer", epoch: 1, generation: 1 }
+  const send = (seconds: number): void =>
+    void stream.write(
+      `event: token\ndata: ${JSON.stringify({ ...token, expires_in: seconds })}\n\n`,
+    )
+
+  // The gateway rounds to seconds, so the second life is no correction.
+  for (const seconds of [300, 299, 60]) send(seconds)
+  await vi.waitFor(() => expect(livesMs).toEqual([300_000, 60_000]), 20_000)
+  wallMs += 3_600_000
+  send(60)
+
+  await vi.waitFor(() => expect(livesMs).toEqual([300_000, 60_000, 60_000]), 20_000)
 })
 
 test("a response that is not from a gateway is rejected", async () => {

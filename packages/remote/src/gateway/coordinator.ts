@@ -6,6 +6,8 @@
 import { needsLoginFirst } from "#internal/core/status/fail-fast"
 import { Announcer } from "#base/announcer"
 import { QuorateError } from "#base/errors"
+import { remainingLifetimeMs } from "#base/expiry"
+import { CLOCK_JUMP_THRESHOLD_MS } from "#base/wall-jumps"
 import { isOlder, type Demand } from "#internal/core/refresh/types"
 import { memberEvent } from "#internal/io/machine/ipc/fields"
 import { INITIAL_CLUSTER_STATUS } from "#internal/io/wire/status-fields"
@@ -105,8 +107,11 @@ export class GatewayCoordinator extends Announcer<CoordinatorEvent> implements T
   }
 
   #changed(state: State, before: State): void {
-    if (sameToken(state.token, before.token)) this.emit({ type: "status", status: this.status() })
-    else this.emit({ type: "token", token: state.token })
+    const { token } = state
+    const isSame = sameToken(token, before.token)
+    if (!isSame || hasOtherLife(token, before.token, this.clock))
+      this.emit({ type: "token", token })
+    if (isSame) this.emit({ type: "status", status: this.status() })
     this.#started()
   }
 }
@@ -119,7 +124,10 @@ function withToken(state: State, token: CurrentToken | null, clock: Clock): Stat
   const current = state.token
   if (token === null) return current === null ? state : { ...state, token }
   // Waiting callers get the current token if the gateway makes no refresh now (`held`).
-  if (sameToken(token, current)) return token.held === undefined ? state : { ...state, token }
+  if (sameToken(token, current))
+    return token.held !== undefined || hasOtherLife(token, current, clock)
+      ? { ...state, token }
+      : state
   if (current !== null && isOlder(token, current) && isValid(current, clock)) return state
   // The gateway sends its status when the stage changes. A refresh by another process doesn't
   // change the stage.
@@ -127,6 +135,13 @@ function withToken(state: State, token: CurrentToken | null, clock: Clock): Stat
   const isLogin = needsLoginFirst(state.status)
   const status = isLogin ? state.status : { ...state.status, epoch, expiresAt, generation }
   return { ...state, status, token }
+}
+
+/** True if a clock was corrected here or at the gateway. Rounding to seconds doesn't count. */
+function hasOtherLife(a: CurrentToken | null, b: CurrentToken | null, clock: Clock): boolean {
+  if (a === null || b === null) return false
+  const differenceMs = remainingLifetimeMs(a, clock) - remainingLifetimeMs(b, clock)
+  return Math.abs(differenceMs) > CLOCK_JUMP_THRESHOLD_MS
 }
 
 const ENDED_TOKEN: CurrentToken = {
