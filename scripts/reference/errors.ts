@@ -4,6 +4,7 @@ import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { type CauseGroup, OWN_CAUSES } from "../../src/core/refresh/causes.ts"
+import { protocolFixes, type StorageProblem } from "../../src/core/status/storage-texts.ts"
 import { stageTexts } from "../../src/core/status/texts.ts"
 import { type GatewayCode, problem } from "../../packages/gateway/src/problem.ts"
 import { ROOT } from "../../cluster/programs.ts"
@@ -71,7 +72,8 @@ export function causeReference(): string {
 /** Makes the table with the texts that users see for each problem of the storage witness. */
 export function storageProblemReference(): string {
   const { unknown: _, ...problems } = stageTexts().storageProblems
-  const rows = Object.entries(problems).map(([name, [cause, fix, overProtocol = {}]]) => {
+  const rows = Object.entries(problems).map(([name, [cause, fix]]) => {
+    const overProtocol = protocolFixes(name as StorageProblem, fix)
     const fixes = Object.entries(overProtocol).map(([protocol, text]) => `${protocol}: ${text}`)
     return [`\`${name}\``, inMarkdown(cause), inMarkdown([fix, ...fixes].join(". "))]
   })

@@ -33,9 +33,10 @@ export type StorageWarning = "local_path" | "other_url" | "synced_folder"
 export type StorageProtocol = "SSH" | "HTTPS" | "S3"
 
 type Fixes = Readonly<Partial<Record<StorageProtocol, string>>>
+type ProtocolFixes = Readonly<Partial<Record<StorageProblem, Fixes>>>
 
 export type StorageTexts = Readonly<
-  Record<StorageProblem, readonly [cause: string, fix: string, overProtocol?: Fixes]> & {
+  Record<StorageProblem, readonly [cause: string, fix: string]> & {
     /** The fix for a problem that only a newer release knows. */
     unknown: string
   }
@@ -87,12 +88,6 @@ export const STORAGE_EN: StorageTexts = {
   denied: [
     "the storage denies access",
     "check that this device's credentials allow writing: its SSH key, the access token in git's credential helper, or the bucket's keys",
-    {
-      SSH: "give this device's SSH key write access. Use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK)",
-      HTTPS:
-        "save an access token with write access in git's credential helper (credential.helper), or use the repository's SSH address",
-      S3: "check that the bucket's keys allow reading, writing and listing. To replace them, repeat the setup with the new ones",
-    },
   ],
   depends_on_login: [
     "git's credentials for the repository come from this login, so an expired token couldn't be refreshed",
@@ -101,12 +96,6 @@ export const STORAGE_EN: StorageTexts = {
   not_found: [
     "the repository or bucket doesn't exist, or these credentials have no access to it",
     "check the URL and the account, or create it",
-    {
-      SSH: "check the URL and which key SSH presents, or create the repository. git settings for a single folder (includeIf) don't apply to quorate",
-      HTTPS:
-        "check the URL and the account in git's credential helper, or create the repository. git settings for a single folder (includeIf) don't apply to quorate",
-      S3: "check the bucket's name, region and endpoint in the URL, or create the bucket",
-    },
   ],
   no_swap: [
     "the storage lacks the standard conditional writes that keep two devices from using the same refresh token",
@@ -130,6 +119,21 @@ export const STORAGE_EN: StorageTexts = {
     "connect the devices once",
   ],
   unknown: "update quorate on this device",
+}
+
+const PROTOCOL_FIXES_EN: ProtocolFixes = {
+  denied: {
+    SSH: "give this device's SSH key write access. Use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK)",
+    HTTPS:
+      "save an access token with write access in git's credential helper (credential.helper), or use the repository's SSH address",
+    S3: "check that the bucket's keys allow reading, writing and listing. To replace them, repeat the setup with the new ones",
+  },
+  not_found: {
+    SSH: "check the URL and which key SSH presents, or create the repository. git settings for a single folder (includeIf) don't apply to quorate",
+    HTTPS:
+      "check the URL and the account in git's credential helper, or create the repository. git settings for a single folder (includeIf) don't apply to quorate",
+    S3: "check the bucket's name, region and endpoint in the URL, or create the bucket",
+  },
 }
 
 export const STORAGE_ZH: StorageTexts = {
@@ -166,27 +170,12 @@ export const STORAGE_ZH: StorageTexts = {
   denied: [
     "存储拒绝访问",
     "请确认此设备的凭据有写入权限：SSH 密钥、git 凭据助手中的访问令牌，或存储桶的密钥",
-    {
-      SSH: "请为此设备的 SSH 密钥授予写入权限。请使用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）",
-      HTTPS:
-        "请在 git 的凭据助手（credential.helper）中保存有写入权限的访问令牌，或使用仓库的 SSH 地址",
-      S3: "请确认存储桶的密钥有读取、写入和列出权限。如需更换密钥，请用新密钥重新设置",
-    },
   ],
   depends_on_login: [
     "git 访问该仓库的凭据来自此登录，因此令牌过期后将无法刷新",
     "请使用仓库的 SSH 地址和部署密钥，或为 git 单独提供该仓库的访问令牌",
   ],
-  not_found: [
-    "仓库或存储桶不存在，或这些凭据无权访问它",
-    "请检查 URL 和账户，或创建它",
-    {
-      SSH: "请检查 URL 以及 SSH 使用的密钥，或创建仓库。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
-      HTTPS:
-        "请检查 URL 以及 git 凭据助手中的账户，或创建仓库。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
-      S3: "请检查 URL 中存储桶的名称、区域和端点，或创建存储桶",
-    },
-  ],
+  not_found: ["仓库或存储桶不存在，或这些凭据无权访问它", "请检查 URL 和账户，或创建它"],
   no_swap: [
     "存储不支持标准的条件写入，无法防止两台设备使用同一个刷新令牌",
     "请使用 git 仓库，或支持条件写入的存储桶",
@@ -206,6 +195,21 @@ export const STORAGE_ZH: StorageTexts = {
   ],
   device_behind: ["此配置是从备份恢复的，或错过了一次恢复操作", "请让设备互相连接一次"],
   unknown: "请在此设备上更新 quorate",
+}
+
+const PROTOCOL_FIXES_ZH: ProtocolFixes = {
+  denied: {
+    SSH: "请为此设备的 SSH 密钥授予写入权限。请使用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）",
+    HTTPS:
+      "请在 git 的凭据助手（credential.helper）中保存有写入权限的访问令牌，或使用仓库的 SSH 地址",
+    S3: "请确认存储桶的密钥有读取、写入和列出权限。如需更换密钥，请用新密钥重新设置",
+  },
+  not_found: {
+    SSH: "请检查 URL 以及 SSH 使用的密钥，或创建仓库。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
+    HTTPS:
+      "请检查 URL 以及 git 凭据助手中的账户，或创建仓库。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
+    S3: "请检查 URL 中存储桶的名称、区域和端点，或创建存储桶",
+  },
 }
 
 const WARNINGS: Readonly<Record<StorageWarning, readonly [cause: string, fix: string]>> = {
@@ -247,7 +251,13 @@ export function describeStorageProblem(
   detail: string = "",
 ): readonly [cause: string, fix: string] {
   if (!Object.hasOwn(texts, problem)) return [problem, unknown]
-  const [cause, fix, overProtocol] = texts[problem as StorageProblem]
+  const [cause, fix] = texts[problem as StorageProblem]
   const protocol = /(?:^|\()(SSH|HTTPS|S3): /.exec(detail)?.[1] as StorageProtocol | undefined
-  return [cause, (protocol && overProtocol?.[protocol]) ?? fix]
+  return [cause, (protocol && protocolFixes(problem as StorageProblem, fix)[protocol]) ?? fix]
+}
+
+/** Returns what replaces a stock fix if the protocol is known. An application's own fix stays. */
+export function protocolFixes(problem: StorageProblem, fix: string): Fixes {
+  if (fix === STORAGE_EN[problem][1]) return PROTOCOL_FIXES_EN[problem] ?? {}
+  return fix === STORAGE_ZH[problem][1] ? (PROTOCOL_FIXES_ZH[problem] ?? {}) : {}
 }

@@ -59,7 +59,7 @@ export interface StageTexts {
   /** The other things to do in advance, mostly to finish the setup of a storage witness. */
   readonly precautions?: Readonly<(typeof EN_SETUP)["precautions"]>
   /** The cause and the fix of each problem of the storage witness. */
-  readonly storageProblems?: Partial<StorageTexts>
+  readonly storageProblems?: Omit<StorageTexts, "depends_on_login"> & Partial<StorageTexts>
   /**
    * Replaces the detail if the storage witness can't be used. `{cause}` is from `storageProblems`.
    */
