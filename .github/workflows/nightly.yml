@@ -8,7 +8,7 @@ jobs:
     runs-on: ubuntu-24.04
     # Ubuntu has no real packages of the browsers. The tests make networks and disks, which needs the privileges.
     container: { image: "node:24-bookworm", options: --privileged --init }
-    timeout-minutes: 180
+    timeout-minutes: 240
     steps:
       # The tests against older releases build them from the history.
       - uses: actions/checkout@v6
