@@ -37,7 +37,9 @@ export class Device {
   start(args: readonly string[], input: string = ""): Command {
     // The user's own variables could name another login.
     const variables = Object.entries(process.env).filter(([name]) => !name.startsWith("QUORATE_"))
-    const env = { ...Object.fromEntries(variables), LC_ALL: "C", QUORATE_PROFILE: this.profile }
+    // On a fast machine, the steps force more refreshes in a minute than quorate allows by default.
+    const own = { QUORATE_PROFILE: this.profile, QUORATE_REFRESHES_PER_MINUTE: "100" }
+    const env = { ...Object.fromEntries(variables), LC_ALL: "C", ...own }
     const limits = { signal: this.#stop, timeout: LIMIT_MS, killSignal: "SIGKILL" } as const
     const child = spawn(process.execPath, [this.#entry, ...args], { env, ...limits })
     child.stdin.on("error", () => {}).end(input)

@@ -22,13 +22,16 @@ const SLOW = { timeout: 900_000 }
 async function trial(args: readonly string[], variables: NodeJS.ProcessEnv = {}) {
   const TMPDIR = directory()
   const own = { TMPDIR, QUORATE_PACKED: packed(directory()), DBUS_SESSION_BUS_ADDRESS: "" }
+  // Packing may have left npm's own folder.
+  const before = readdirSync(homedir())
   const child = spawn(process.execPath, [join(ROOT, "scripts/trial.ts"), ...args], {
     env: { ...process.env, ...own, ...variables },
     stdio: ["ignore", "pipe", "ignore"],
   })
   onTestFinished(() => void child.kill())
   const [report, [code]] = await Promise.all([text(child.stdout), once(child, "close")])
-  return { code, report, left: [...readdirSync(TMPDIR), ...readdirSync(homedir())] }
+  const atHome = readdirSync(homedir()).filter((name) => !before.includes(name))
+  return { code, report, left: [...readdirSync(TMPDIR), ...atHome] }
 }
 
 test.runIf(IS_LINUX)(
