@@ -38,7 +38,7 @@ async function simulated(
 async function loseQuorumBeforeResend(): Promise<Counts> {
   const observer = observerWith()
   const cluster = await Scenario.loggedIn({ observer, real: false })
-  cluster.world.server.setFaults({ outage: { status: 502 } })
+  cluster.world.server.setFaults({ outage: { status: 500 } })
   cluster.demand(0)
   await cluster.until("the resend is due", () => "verdict ask-quorum" in observer.reached)
   cluster.world.network.partition([])

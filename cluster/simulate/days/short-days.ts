@@ -91,6 +91,11 @@ export function searchesOf(depth: number): readonly Search[] {
         failing(["sleeps", "shuts down"], "two hours pass, m1 accepts the last risk"),
       ),
     ),
+    // If the probes succeed, the early resends are used up, and a committer waits for the next.
+    search(`HEAD works, ${SEVERAL_GRANTS}, two hours pass, m0 meets a 502, ${SLOWER}`, [
+      "m0 quits and stops its committer",
+      "m0 quits, m1 waits for the recovery",
+    ]),
     search(SEVERAL_GRANTS, basic, depth),
     // The habits change few paths, so this server gets a step less. No situation shows that m0
     // leads at first, so the opposite order goes on with the other one of two mirrored days.
