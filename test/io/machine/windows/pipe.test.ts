@@ -144,7 +144,7 @@ test.runIf(isPosix)(
     await second.take()
 
     expect([first.role, second.role]).toEqual(["primary", "ipc-client"])
-    expect(second.coordinator.token()).toEqual(TOKEN)
+    expect(second.coordinator.token()).toEqual({ ...TOKEN, expiresAtMs: expect.any(Number) })
     expect(place.socket).not.toBe(taken)
   },
 )
