@@ -18,7 +18,7 @@ function member(): {
   const state = { pair: { epoch: 1, generation: 1 }, lock: null }
   let endpoint = endpointAt("one")
   const shared = {
-    clock: { nowMs: () => 0, uptimeMs: () => 0 },
+    clock: { nowMs: () => 0, uptimeMs: () => 0, wallMs: () => 0 },
     carryOver: { isOpen: false },
     stateMachine: {
       state,
