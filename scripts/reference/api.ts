@@ -61,7 +61,7 @@ const SUMMARIES: Readonly<Record<string, string>> = {
  * Its exports are only named, because no option of the library accepts the ports that they test.
  */
 const SIMULATOR = "quorate/testing"
-/** A member whose signature and description have more characters gets a section instead of a row. */
+/** A member whose signature and description are longer gets a section instead of a row. */
 const ROW_LENGTH_MAX = 390
 
 /** The exports of `quorate`. @throws Error if an export or method belongs to no task. */

@@ -86,7 +86,7 @@ const RECORDER = `
 
 /**
  * Makes the package as a running process sees it after an update: Node keeps the files that it has
- * loaded, and reads all others anew. The lab's commands then run from that package.
+ * loaded, and reads all others again. The lab's commands then run from that package.
  *
  * @returns the URL of the library.
  */

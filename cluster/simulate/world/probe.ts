@@ -6,7 +6,7 @@ import type { RequestWorld } from "./request.ts"
 
 const ROUND_TRIP_MS = 60
 
-/** Returns null if there is no connection. A lost request gets no response, however long it waits. */
+/** Returns null if there is no connection. A lost request never gets a response. */
 export function simulatedProbe(
   world: Pick<RequestWorld, "random" | "route" | "server" | "stir">,
   clock: Clock,

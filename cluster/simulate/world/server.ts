@@ -121,7 +121,7 @@ export interface ServerHabits {
   readonly head?: HeadHabit | undefined
 }
 
-/** `works` is a server of which only the database fails. `fails` is a proxy that can't pass it on. */
+/** `works` is a server of which only the database fails. `fails` is a proxy that drops `HEAD`. */
 export const HEAD_HABITS = ["fails with the rest", "works", "fails"] as const
 export type HeadHabit = (typeof HEAD_HABITS)[number]
 

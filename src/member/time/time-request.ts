@@ -36,7 +36,7 @@ export class TimeRequest {
   readonly #options: TimeRequestOptions
   #requests = 0
   #nextMs = -Infinity
-  /** The requests are counted anew for each disagreement. */
+  /** The requests are counted again for each disagreement. */
   #unconfirmedMs = 0
 
   constructor(options: TimeRequestOptions) {

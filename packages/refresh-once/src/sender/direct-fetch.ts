@@ -155,7 +155,7 @@ async function connect(url: URL, proxy: string | null, signal: AbortSignal): Pro
     if (socket.authorized) return socket
     socket.destroy()
     if (hidesTls) throw foreignSocket()
-    // Some mocks replace `connect` of every socket, and only pretend a handshake. If TLS runs over a
+    // Some mocks replace `connect` of every socket, and only pretend a handshake. With TLS over a
     // stream, they get encrypted bytes, and pass them on.
     return secured(ca, true)
   }

@@ -62,7 +62,7 @@ export function witnessCommand(witness: string, url: string): string {
   return `case $(quorate help witness < /dev/null) in *stdin*) ${fromStdin};; esac; ${asArgument}`
 }
 
-/** `up` can't fill the login of an MCP server. It would fill the machine's default login instead. */
+/** `up` can't fill the login of an MCP server. It would fill the machine's default login. */
 function refuseMcpLogin(profile: string): void {
   const login = remoteLogins().find((one) => one.profile === profile)
   if (login === undefined) return
