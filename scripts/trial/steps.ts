@@ -132,7 +132,11 @@ async function pair({ desk, laptop, report }: Trial, key: string): Promise<void>
 /** No process of one device runs while the other refreshes. */
 async function refreshAlone({ desk, laptop, server }: Trial, url: string): Promise<void> {
   for (const device of [desk, laptop]) await device.run(["witness", "-"], `${url}\n`)
-  for (const device of [laptop, desk, laptop]) await refresh(device, server)
+  for (const device of [laptop, desk, laptop]) {
+    // `--force` accepts a token that the other device got about two seconds ago.
+    await device.run(["token", "--force"])
+    await refresh(device, server)
+  }
 }
 
 /** The witness's object and each device's test object, as the product names them. */
