@@ -201,6 +201,16 @@ export class EffectRunner {
     }
   }
 
+  /**
+   * Called when a request with the refresh token of `sent` has brought a pair. Meanwhile the log
+   * may have got another member's pair, for which the server has kept that token. The log then
+   * rejects this pair as outdated, although only its token works. The journal has it as a successor.
+   */
+  #offerIfOvertaken(sent: TokenPair): void {
+    const { pair } = this.#options.stateMachine.state
+    if (pair?.lineage === sent.lineage && !isSameVersion(pair, sent)) void this.offerFoundPairs()
+  }
+
   #decide(input: PlannerInput): void {
     this.#options.decide(input)
   }
@@ -326,6 +336,7 @@ export class EffectRunner {
       if (!isWithdrawn(entry) && !isOutdated) ended(attemptEnd(entry))
       if (entry.type === "unsent" || entry.type === "postponed")
         return this.#decide({ ...entry, lock })
+      if (entry.type === "result" && pair !== null) this.#offerIfOvertaken(pair)
       const sentAgoMs = entry.type === "report" ? sender.sentAgoMs(lock) : null
       const { retryAfterMs } = sender
       this.#decide({ type: "outcome", lock: number, entry, retryAfterMs, sentAgoMs })
@@ -387,6 +398,7 @@ export class EffectRunner {
       const ended = this.#events.attemptBegins(pair)
       const attempt = await this.#options.offlineSender.send(pair, this.#permission(consent, false))
       if (attempt.end === null || !isWithdrawn(attempt.end)) ended(endOfOffline(attempt.end))
+      if (attempt.end === null) this.#offerIfOvertaken(pair)
       this.#decide({ type: "offline-ended", lineage: pair.lineage, ...attempt })
     } catch (error) {
       this.#fail(error)
