@@ -51,3 +51,17 @@ test.fails("a test fails even if it catches the error of a broken invariant", as
 
   await cluster.runFor(MINUTE_MS).catch(() => {})
 })
+
+test("time doesn't pass between the steps of an action that waits for nothing", async () => {
+  const { world } = await Scenario.loggedIn()
+  const askedAtMs = world.scheduler.nowMs
+  let doneAtMs = null
+
+  world.ask(async () => {
+    await Promise.resolve()
+    doneAtMs = world.scheduler.nowMs
+  })
+  await world.runUntil(askedAtMs + 60_000)
+
+  expect(doneAtMs).toBe(askedAtMs)
+})

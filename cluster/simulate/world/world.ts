@@ -260,6 +260,8 @@ class Simulation implements World, ProfileWorld {
   }
 
   async runUntil(ms: number, stop: () => boolean = () => false): Promise<void> {
+    // Otherwise the time would jump in the middle of an action that has just been asked for.
+    if (this.#stirred) await this.#settle()
     for (let next = this.scheduler.nextAtMs(); next !== null && next <= ms;) {
       await this.step()
       if (stop()) return
