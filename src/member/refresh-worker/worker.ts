@@ -8,10 +8,10 @@
  */
 
 import { existsSync, writeFileSync } from "node:fs"
-import { forwardJumps } from "../../core/base/wall-jumps.ts"
 import type { Socket } from "node:net"
 import { setImmediate as nextLoopPass, setTimeout as pause } from "node:timers/promises"
 import { InvariantError } from "../../core/base/assert.ts"
+import { forwardJumps } from "../../core/base/wall-jumps.ts"
 import { ORDER_ACCEPT_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"

@@ -80,8 +80,8 @@ export class AccessTokens {
   }
 
   /**
-   * Called when the server's time was corrected, disputed or guessed again, so the current token expires
-   * earlier or later.
+   * Called when the server's time was corrected, disputed or guessed again, so the current token
+   * expires earlier or later.
    */
   timeChanged(): void {
     this.#token = this.open(this.#state.pair)

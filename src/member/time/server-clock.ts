@@ -4,10 +4,10 @@
  *
  * Between two responses from the server, this clock follows the machine's uptime, which counts
  * sleep, and never the wall clock. If the user changes the wall clock by four hours, a request
- * that left a second ago doesn't count as lost. The waits in
- * core/refresh/planner/resend-rules.ts rely on this: they go on while the machine sleeps, and don't
- * end early when a clock is set forward. But the uptime stands still while a virtual machine is
- * paused, so tokens also respect a clock that says it is later (`disagreement.ts`).
+ * that left a second ago doesn't count as lost. The waits in core/refresh/planner/resend-rules.ts
+ * rely on this: they go on while the machine sleeps, and don't end early when a clock is set
+ * forward. But the uptime stands still while a virtual machine is paused, so tokens also respect a
+ * clock that says it is later (`disagreement.ts`).
  *
  * After a restart of the machine, the uptime doesn't help. The time is then guessed from the wall
  * clock, which may be wrong: a board without a battery boots with the time at which it was shut
