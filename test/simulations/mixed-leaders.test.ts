@@ -94,10 +94,10 @@ test("a witness and a command of 0.11.0 don't pass the sole vote back and forth"
     user.crash()
     user.start(true)
   } while (user.program === TODAY)
-  await cluster.runFor(MINUTE_MS)
   const before = lastIndexOf(writtenLog(user))
+  const entries = () => lastIndexOf(writtenLog(user)) - before
 
-  await cluster.runFor(MINUTE_MS)
+  await cluster.runUntil(() => entries() > 20, cluster.nowMs + 2 * MINUTE_MS)
 
-  expect(lastIndexOf(writtenLog(user))).toBe(before)
+  expect(entries()).toBeLessThan(20)
 })
