@@ -21,6 +21,8 @@ const SERVER = "code-server@4.139.1"
 /** The folder keeps 560 MB. */
 const CACHE = join(ROOT, "node_modules/.cache", SERVER)
 const VSCODE = join(CACHE, "node_modules/code-server/lib/vscode")
+/** The first run also installs the server, which can take longer than the story. */
+const WITH_INSTALLATION = { timeout: 900_000 }
 const { "@vscode/vsce": vsce, quorate: _, ...tools } = manifest.devDependencies
 
 /** @returns false if the registry can't be reached. */
@@ -57,17 +59,19 @@ function extensions(): readonly string[] {
   return Object.values(files)
 }
 
-test("in VS Code a login survives a window that is reloaded and an extension host that crashes during a refresh, and all windows share it", async ({
-  skip,
-}) => {
-  skip(!hasServer(), "needs the npm registry")
-  const server = join(CACHE, "node_modules/code-server/out/node/entry.js")
-  const story = [join(import.meta.dirname, "editor/main.ts"), server, ...extensions()]
-  const program = [process.execPath, "--conditions=quorate-source", ...story]
-  const all = ["--pid", "--fork", "--kill-child", "--mount-proc", ...LOOPBACK_ONLY, ...program]
+test(
+  "in VS Code a login survives a window that is reloaded and an extension host that crashes during a refresh, and all windows share it",
+  WITH_INSTALLATION,
+  async ({ skip }) => {
+    skip(!hasServer(), "needs the npm registry")
+    const server = join(CACHE, "node_modules/code-server/out/node/entry.js")
+    const story = [join(import.meta.dirname, "editor/main.ts"), server, ...extensions()]
+    const program = [process.execPath, "--conditions=quorate-source", ...story]
+    const all = ["--pid", "--fork", "--kill-child", "--mount-proc", ...LOOPBACK_ONLY, ...program]
 
-  const { stdout } = await promisify(execFile)("unshare", all)
+    const { stdout } = await promisify(execFile)("unshare", all)
 
-  expect(stdout).not.toContain("✗")
-  expect(stdout.match(/✓/g)).toHaveLength(6)
-})
+    expect(stdout).not.toContain("✗")
+    expect(stdout.match(/✓/g)).toHaveLength(6)
+  },
+)
