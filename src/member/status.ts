@@ -416,7 +416,7 @@ export class StatusReport {
    * progress, or if it depends on another member or the user.
    */
   #nextMs(view: LoginView): number | null {
-    const { replicatedLog, run, runner, self, stateMachine } = this.#options
+    const { login, replicatedLog, run, runner, self, stateMachine } = this.#options
     const { planner } = view
     const { needsRefresh, nextWakeAt } = planner
     const wanted = needsRefresh || stateMachine.state.failures > 0
@@ -426,8 +426,9 @@ export class StatusReport {
     const { lock } = stateMachine.state
     // The planner then wakes only to look for the response of an earlier run's refresh worker.
     if (lock?.holder === self && lock.doubt === null) return electionMs
-    // A late time fails the callers, and the entries that are on their way may end the wait.
-    if (!replicatedLog.parts.backlog.isEmpty) return view.at.now
+    // A late time fails the callers. The entries that are on their way may end the wait, and so may
+    // the server's time after a boot.
+    if (!replicatedLog.parts.backlog.isEmpty || login.timeRequest.mayEndWait) return view.at.now
     if (lock?.doubt == null) return planner.heldUntil(view.at) ?? electionMs ?? nextWakeAt
     const attemptMs = inDoubtAttemptAtMs(view)
     return attemptMs === null || !replicatedLog.isCaughtUp ? (electionMs ?? attemptMs) : attemptMs

@@ -23,6 +23,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "fast storage, m0 meets a 502, m1 needs a token, all sleep for three months, m0 loses a replaceable peer, m1 logs in after a denial by the storage",
   "a rejection from months ago isn't shown after a boot":
     "m1 needs a token at once, m1 is killed during a refresh, m0 meets invalid_dpop_proof, two months pass, m1 loses power",
+  "a Retry-After from months ago fails no caller after a boot":
+    "m1 meets a 429, two months pass, m1 needs a token",
   "a logout stays on the screen while the device catches up":
     "seed 1100226, three computers, no storage, m0 logs out, m2 is updated with a scope, two months pass, m0 forces a refresh, m0 restarts, m0 follows the advice",
   "a device keeps asking for the new server's login when it loses its quorum":

@@ -50,6 +50,7 @@ export class ClusterLogin {
   readonly peerCheck: PeerCheck
   readonly loginRunner: LoginRunner
   readonly pendingRevocations: PendingRevocations
+  readonly timeRequest: TimeRequest
   readonly #options: ClusterLoginOptions
   #usesUncommittedPair = false
 
@@ -61,13 +62,14 @@ export class ClusterLogin {
     this.peerCheck = options.peerCheck
     this.loginRunner = options.loginRunner
     this.pendingRevocations = options.pendingRevocations
+    this.timeRequest = options.timeRequest
   }
 
   /** Called after each step of the planner. Wakes Raft if the planner waits for a leader. */
   decided(): void {
     const { effectRunner, lockWatch, planner, sender } = this.loginRunner
     lockWatch.update(this.#options.replicatedLog.isCaughtUp)
-    this.#options.timeRequest.update()
+    this.timeRequest.update()
     const wasUsing = this.#usesUncommittedPair
     this.#usesUncommittedPair = planner.uncommittedPair !== null
     // If the log has another pair instead, this member's may have replaced that one at the server.
@@ -164,7 +166,7 @@ export class ClusterLogin {
     // The backlog may have ended with an entry that has no effect on the login.
     this.loginRunner.tokenChanged()
     this.peerCheck.pairChanged()
-    this.#options.timeRequest.update()
+    this.timeRequest.update()
     this.loginRunner.lockWatch.update(this.#options.replicatedLog.isCaughtUp)
     this.loginRunner.updateStage()
   }

@@ -38,9 +38,15 @@ export class TimeRequest {
   #nextMs = -Infinity
   /** The requests are counted again for each disagreement. */
   #unconfirmedMs = 0
+  #isAsking = false
 
   constructor(options: TimeRequestOptions) {
     this.#options = options
+  }
+
+  /** True while a response is awaited that may show that a wait is already over. */
+  get mayEndWait(): boolean {
+    return this.#isAsking && !this.#options.server.sure
   }
 
   /** Called when the log or the planner may have changed. Sets no timer. */
@@ -79,7 +85,9 @@ export class TimeRequest {
   async #ask(): Promise<void> {
     const { endpoint, log, loginRunner, owner, server, stateMachine } = this.#options
     const startedAt = server.read()
+    this.#isAsking = true
     const exchange = await endpoint()?.requestTime?.(TIMEOUT_MS)
+    this.#isAsking = false
     if (owner.isOver || this.#isSettled()) return
     if (exchange != null) server.learn(exchange, startedAt)
     log?.info("asked for the server's time", { known: this.#isSettled() })
