@@ -22,12 +22,13 @@ async function keptAndThenReplaced(slowMs: number) {
   return cluster
 }
 
-async function expectLoginToGoOn(cluster: Scenario) {
+/** Returns what the server has seen once the log has the new token, and has refreshed it. */
+async function afterNextRefresh(cluster: Scenario) {
   await cluster.until("the second one follows it", () => cluster.all("1.3"), 120_000)
   cluster.world.setRoute({ slowMs: 0 })
   cluster.demand(0, true)
   await cluster.until("the login goes on", () => cluster.all("1.4"), 300_000)
-  expect(cluster.world.server.counts).toMatchObject({ refreshes: 3, rejected: 0 })
+  return cluster.world.server.counts
 }
 
 test("after a server kept the refresh token once, the pair with its new token is still found", async () => {
@@ -40,7 +41,7 @@ test("after a server kept the refresh token once, the pair with its new token is
   await cluster.until("the first answer is in the log", () => cluster.all("1.2"), 120_000)
   second?.start()
 
-  await expectLoginToGoOn(cluster)
+  expect(await afterNextRefresh(cluster)).toMatchObject({ refreshes: 3, rejected: 0 })
 })
 
 test("a new refresh token that arrives after the log has the kept one replaces it", async () => {
@@ -49,10 +50,10 @@ test("a new refresh token that arrives after the log has the kept one replaces i
   cluster.world.network.heal()
   await cluster.until("the first answer is in the log", () => cluster.all("1.2"), 40_000)
 
-  await expectLoginToGoOn(cluster)
+  expect(await afterNextRefresh(cluster)).toMatchObject({ refreshes: 3, rejected: 0 })
 })
 
-test("so does one from a request without the lock", async () => {
+test("a late refresh token from a request without the lock replaces the kept one too", async () => {
   const cluster = await Scenario.loggedIn({ fallback: "eager", lifetimeSeconds: 3_000 })
   const { network, server } = cluster.world
   const ids = cluster.members.map(({ id }) => id)
@@ -67,5 +68,5 @@ test("so does one from a request without the lock", async () => {
   network.heal()
   await cluster.until("the first answer is in the log", () => cluster.all("1.2"), 40_000)
 
-  await expectLoginToGoOn(cluster)
+  expect(await afterNextRefresh(cluster)).toMatchObject({ refreshes: 3, rejected: 0 })
 })
