@@ -204,7 +204,7 @@ export class EffectRunner {
   /**
    * Called when a request with the refresh token of `sent` has brought a pair. Meanwhile the log
    * may have got another member's pair, for which the server has kept that token. The log then
-   * rejects this pair as outdated, although only its token works. The journal has it as a successor.
+   * rejects this pair as outdated, although only its token works. So the journal is read again.
    */
   #offerIfOvertaken(sent: TokenPair): void {
     const { pair } = this.#options.stateMachine.state
