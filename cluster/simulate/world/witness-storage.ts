@@ -41,11 +41,8 @@ export interface StoredObject extends ObjectVersion {
 type Place = "elsewhere" | "object"
 
 const LATE_MS = 20_000
-/**
- * A member may give up on calls that take longer, because a quorum has to respond within ten
- * seconds. A device that is behind needs four calls: the one in progress, a read and two writes.
- */
-const PROMPT_MS = 2_500
+/** A member may give up on calls that take longer. */
+const PROMPT_MS = 4_000
 
 export class SimulatedStorage {
   readonly counts = { reads: 0, writes: 0, conflicts: 0, witnesses: 0, bytesMax: 0 }
