@@ -94,10 +94,15 @@ test("a witness and a command of 0.11.0 don't pass the sole vote back and forth"
     user.crash()
     user.start(true)
   } while (user.program === TODAY)
-  const before = lastIndexOf(writtenLog(user))
-  const entries = () => lastIndexOf(writtenLog(user)) - before
+  const lastIndex = () => lastIndexOf(writtenLog(user))
+  // A log that grows without end would take minutes to simulate.
+  const limit = lastIndex() + 20
+  await cluster.runUntil(() => lastIndex() > limit, cluster.nowMs + MINUTE_MS)
+  expect(lastIndex()).toBeLessThan(limit)
+  await cluster.runFor(MINUTE_MS)
+  const before = lastIndex()
 
-  await cluster.runUntil(() => entries() > 20, cluster.nowMs + 2 * MINUTE_MS)
+  await cluster.runFor(MINUTE_MS)
 
-  expect(entries()).toBeLessThan(20)
+  expect(lastIndex()).toBe(before)
 })
