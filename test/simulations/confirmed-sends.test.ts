@@ -3,7 +3,9 @@
 
 import { describe, expect, test } from "vitest"
 
+import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { type DevicesOptions, HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS } from "../../src/core/refresh/timings.ts"
 import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
 import { Apart } from "./storage-household.ts"
@@ -197,6 +199,47 @@ test("the failure of a read from before the network's return doesn't count", asy
 
   expect(await apart.getsToken(laptop)).toBe(true)
   expect(apart.harm).toEqual([])
+})
+
+describe("an eager device that has read entries which it lacks", () => {
+  /** The storage has followed the other device, so this one needs an election to get them. */
+  async function behind(): Promise<{ apart: Apart; follower: Device; leader: Device }> {
+    const apart = await expired({ fallback: "eager" })
+    const { desk, home, laptop } = apart
+    await apart.meet()
+    expect(await apart.getsToken(desk)).toBe(true)
+    const deskLeads = desk.status().leader === desk.member.id
+    const [leader, follower] = deskLeads ? [desk, laptop] : [laptop, desk]
+    apart.off(follower)
+    await home.getToken(leader, { mode: "force" })
+    await home.runFor(MINUTE_MS)
+    apart.off(leader)
+    await home.runFor(2 * HOUR_MS)
+    return { apart, follower, leader }
+  }
+
+  test("waits for them if the storage's writes are slow", async () => {
+    const { apart, follower } = await behind()
+    apart.storage.writeMs = 12_000
+    await apart.on(follower)
+
+    expect(await apart.getsToken(follower, 2 * MINUTE_MS)).toBe(true)
+    expect(apart.harm).toEqual([])
+  })
+
+  test("goes on without them after 25 s", async () => {
+    const { apart, follower } = await behind()
+    const { counts } = apart.home.world.server
+    const { posts } = counts
+    apart.storage.writeMs = HOUR_MS
+    await apart.on(follower)
+    follower.application.session.getToken({ timeoutMs: 2 * MINUTE_MS }).catch(() => {})
+
+    await apart.home.runFor(CONFIRM_REQUIRED_MS)
+    expect(counts.posts).toBe(posts)
+    await apart.home.runFor(CONFIRM_OPTIONAL_MS)
+    expect(counts.posts).toBe(posts + 1)
+  })
 })
 
 test.each([

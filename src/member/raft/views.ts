@@ -82,8 +82,10 @@ export class LogViews {
   /**
    * Tries to reach a quorum now, even if the storage and the peers were unreachable a moment ago:
    * the network may have just returned. Ends early once they have failed again. Never rejects.
+   *
+   * @param behindMs see `StorageWitnessLink.confirm`.
    */
-  confirm(withinMs: number = CONFIRM_OPTIONAL_MS): Promise<Confirmation> {
+  confirm(withinMs: number = CONFIRM_OPTIONAL_MS, behindMs?: number): Promise<Confirmation> {
     const { clock, expectsQuorum, isCaughtUp, storageWitness, transport } = this.#options
     return Confirmation.ask(clock, async () => {
       if (this.#decidesAlone()) return true
@@ -91,7 +93,7 @@ export class LogViews {
       if (storageWitness?.isResponding === false) storageWitness.endBackoff()
       if (!expectsQuorum()) transport.kick()
       const peersUntilMs = Math.min(clock.nowMs() + PEERS_MS, untilMs)
-      if (await this.#confirmedByStorage(withinMs)) {
+      if (await this.#confirmedByStorage(withinMs, behindMs)) {
         // A member without a leader would bypass the log, although it is about to have one.
         await this.tryUntil(isCaughtUp, untilMs - clock.nowMs())
         return true
@@ -153,7 +155,7 @@ export class LogViews {
   }
 
   /** A read of the storage witness saves the write that the barrier would cost. */
-  async #confirmedByStorage(withinMs: number): Promise<boolean> {
-    return (await this.#options.storageWitness?.confirm(withinMs)) === true
+  async #confirmedByStorage(withinMs: number, behindMs?: number): Promise<boolean> {
+    return (await this.#options.storageWitness?.confirm(withinMs, behindMs)) === true
   }
 }

@@ -59,7 +59,7 @@ export interface SendGate {
   readonly hasLeader: () => boolean
   readonly hasStandby: () => boolean
   /** See `LogViews.confirm`. */
-  readonly confirm: (withinMs: number) => Promise<Confirmation>
+  readonly confirm: (withinMs: number, behindMs?: number) => Promise<Confirmation>
   readonly fallback: Fallback
   readonly peerCheck: PeerKnowledge
   readonly oldDisk: RestoredDisk
@@ -185,9 +185,7 @@ export async function sendIfAllowed<Result>(
       hasConnected = true
     } else if (verdict === "ask-quorum") {
       hasConnected = false
-      const limitMs = needsQuorum(state) ? CONFIRM_REQUIRED_MS : CONFIRM_OPTIONAL_MS
-      // The rest of a grace window is kept for the peers and the request.
-      confirmation = await gate.confirm(state.isInWindow ? Math.min(leftMs / 3, limitMs) : limitMs)
+      confirmation = await askQuorum(gate, state, leftMs)
     } else if (verdict === "ask-peers") {
       attempt.asksPeers?.()
       inquiry = await peerCheck.ask(pair, isUrgent ? RESEND_ASK_MS_MAX : Infinity)
@@ -206,6 +204,14 @@ export async function sendIfAllowed<Result>(
       }
     }
   }
+}
+
+function askQuorum({ confirm }: SendGate, state: SendState, leftMs: number): Promise<Confirmation> {
+  // The rest of a grace window is kept for the peers and the request.
+  if (state.isInWindow) return confirm(Math.min(leftMs / 3, CONFIRM_OPTIONAL_MS))
+  if (needsQuorum(state)) return confirm(CONFIRM_REQUIRED_MS)
+  // Entries that the storage has and this member lacks may say that the token has been used.
+  return confirm(CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS)
 }
 
 function allowedDelayMs(

@@ -42,8 +42,8 @@ export class Looks {
   }
 
   /** See `StorageWitnessLink.confirm`. Only a read that begins after this call counts. */
-  confirm(withinMs: number): Promise<boolean> {
-    return this.#add({ read: "needed", isConfirmation: true }, this.#clock.nowMs() + withinMs)
+  confirm(untilMs: number, behindUntilMs: number): Promise<boolean> {
+    return this.#add({ read: "needed", isConfirmation: true }, untilMs, behindUntilMs)
   }
 
   /**
@@ -56,7 +56,8 @@ export class Looks {
     const sinceMs = this.#readingSinceMs
     if (sinceMs === null && copy === "unavailable") return
     const read = copy === "fresh" ? "done" : sinceMs === null ? "needed" : "running"
-    await this.#add({ read, isConfirmation: false }, (sinceMs ?? this.#clock.nowMs()) + LOOK_MS)
+    const untilMs = (sinceMs ?? this.#clock.nowMs()) + LOOK_MS
+    await this.#add({ read, isConfirmation: false }, untilMs, untilMs + MISSED_ENTRIES_MS)
   }
 
   readStarted(): void {
@@ -80,12 +81,14 @@ export class Looks {
   update(replica: Replica | undefined, device: WitnessRunnerView): void {
     for (const look of this.#open) {
       const { end, isConfirmation, read } = look
+      // A confirmation's read may have to wait for the write that brings the entries.
+      if (replica !== undefined && (read === "done" || isConfirmation))
+        look.isBehind = device.raft.applied < replica.loadedIndex
       if (isConfirmation && device.hasQuorumWithoutWitness) end(false)
       else if (read !== "done" || replica === undefined) continue
       else if (device.hasAppliedLogOf(replica.status)) end(device.isMajorityWith(replica.id))
       // Without a leader among the two, neither can send the other its entries.
       else if (device.isAlone && !replica.bothVoteIn(replica.status.config)) end(false)
-      else look.isBehind = device.raft.applied < replica.loadedIndex
     }
   }
 
@@ -94,7 +97,8 @@ export class Looks {
     for (const { end } of this.#open) end(false)
   }
 
-  #add(fields: Omit<Look, "end">, untilMs: number): Promise<boolean> {
+  /** @param behindUntilMs replaces `untilMs` if the object has entries that the device lacks. */
+  #add(fields: Omit<Look, "end">, untilMs: number, behindUntilMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isCurrent: boolean): void => {
         cancel()
@@ -103,8 +107,8 @@ export class Looks {
       }
       const look: Look = { ...fields, end }
       let cancel = this.#clock.timer(untilMs, () => {
-        if (look.isConfirmation || look.isBehind !== true) return end(false)
-        cancel = this.#clock.timer(untilMs + MISSED_ENTRIES_MS, () => end(false))
+        if (look.isBehind !== true || behindUntilMs <= untilMs) return end(false)
+        cancel = this.#clock.timer(behindUntilMs, () => end(false))
       })
       this.#open.add(look)
     })
