@@ -1,10 +1,11 @@
 import { PassThrough } from "node:stream"
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
-import type { ClusterStatus } from "../../../src/session/types.ts"
+import { CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS } from "../../../src/core/refresh/timings.ts"
+import type { ClusterStatus, Session } from "../../../src/session/types.ts"
 import type { Context } from "../src/context.ts"
-import { costText, waitWhileAsking } from "../src/commands/repair/takeover.ts"
+import { costText, refreshHere, waitWhileAsking } from "../src/commands/repair/takeover.ts"
 import { confirmed, type Terminal } from "../src/terminal/confirm.ts"
 import { SETTLED } from "./samples.ts"
 
@@ -126,4 +127,26 @@ test("after a recovery, the risk is the other devices' refresh and not a lost re
 
   expect(text).toContain("If one of them has refreshed it, or does so later")
   expect(text).not.toContain("was lost")
+})
+
+test("a takeover waits for a token that follows the longest attempts to reach a quorum", async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const token = { epoch: SETTLED.epoch, generation: SETTLED.generation + 1, expiresAt: Infinity }
+  const afterMs = CONFIRM_OPTIONAL_MS + CONFIRM_REQUIRED_MS + 5_000
+  const session = {
+    status: () => SETTLED,
+    takeOver: async () => ({ type: "risky", because: "no_quorum", holder: null }),
+    subscribe: (listener: (event: unknown) => void) => {
+      setTimeout(() => listener({ type: "token", token }), afterMs)
+      return () => {}
+    },
+  } as unknown as Session
+
+  const [outcome] = await Promise.all([
+    refreshHere(session, never, SETTLED),
+    vi.advanceTimersByTimeAsync(afterMs),
+  ])
+
+  expect(outcome).toEqual({ spent: true, token })
 })
