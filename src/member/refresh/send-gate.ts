@@ -210,7 +210,7 @@ function askQuorum({ confirm }: SendGate, state: SendState, leftMs: number): Pro
   // The rest of a grace window is kept for the peers and the request.
   if (state.isInWindow) return confirm(Math.min(leftMs / 3, CONFIRM_OPTIONAL_MS))
   if (needsQuorum(state)) return confirm(CONFIRM_REQUIRED_MS)
-  // Entries that the storage has and this member lacks may say that the token has been used.
+  // The storage's entries that this member hasn't applied may say that the token has been used.
   return confirm(CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS)
 }
 

@@ -97,7 +97,7 @@ export class Looks {
     for (const { end } of this.#open) end(false)
   }
 
-  /** @param behindUntilMs replaces `untilMs` if the object has entries that the device lacks. */
+  /** @param behindUntilMs replaces `untilMs` while the device hasn't applied the object's log. */
   #add(fields: Omit<Look, "end">, untilMs: number, behindUntilMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isCurrent: boolean): void => {
