@@ -201,10 +201,12 @@ test("the failure of a read from before the network's return doesn't count", asy
   expect(apart.harm).toEqual([])
 })
 
-describe("an eager device that has read entries which it lacks", () => {
+describe("a device that has read entries which it lacks", () => {
   /** The storage has followed the other device, so this one needs an election to get them. */
-  async function behind(): Promise<{ apart: Apart; follower: Device; leader: Device }> {
-    const apart = await expired({ fallback: "eager" })
+  async function behind(
+    options: Partial<DevicesOptions> = {},
+  ): Promise<{ apart: Apart; follower: Device }> {
+    const apart = await expired(options)
     const { desk, home, laptop } = apart
     await apart.meet()
     expect(await apart.getsToken(desk)).toBe(true)
@@ -215,11 +217,11 @@ describe("an eager device that has read entries which it lacks", () => {
     await home.runFor(MINUTE_MS)
     apart.off(leader)
     await home.runFor(2 * HOUR_MS)
-    return { apart, follower, leader }
+    return { apart, follower }
   }
 
-  test("waits for them if the storage's writes are slow", async () => {
-    const { apart, follower } = await behind()
+  test("waits for them before an eager refresh if the storage's writes are slow", async () => {
+    const { apart, follower } = await behind({ fallback: "eager" })
     apart.storage.writeMs = 12_000
     await apart.on(follower)
 
@@ -227,8 +229,19 @@ describe("an eager device that has read entries which it lacks", () => {
     expect(apart.harm).toEqual([])
   })
 
-  test("goes on without them after 25 s", async () => {
+  test("waits for them before a takeover too", async () => {
     const { apart, follower } = await behind()
+    apart.storage.writeMs = 12_000
+    await apart.on(follower)
+
+    await apart.run(follower, "take-over", { preview: false })
+
+    expect(await apart.getsToken(follower, 2 * MINUTE_MS)).toBe(true)
+    expect(apart.harm).toEqual([])
+  })
+
+  test("goes on without them after 25 s", async () => {
+    const { apart, follower } = await behind({ fallback: "eager" })
     const { counts } = apart.home.world.server
     const { posts } = counts
     apart.storage.writeMs = HOUR_MS
