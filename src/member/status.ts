@@ -6,7 +6,7 @@
 import { omitUndefined } from "../core/base/defined.ts"
 import { tryOrNull } from "../core/base/errors.ts"
 import { expiryDateMs } from "../core/base/expiry.ts"
-import { hideQuery } from "../core/base/shown-url.ts"
+import { shownUrl } from "../core/base/shown-url.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { RefreshWorker } from "../core/ports/refresh-worker.ts"
 import { withShortestLife } from "../core/refresh/issue-date.ts"
@@ -118,7 +118,7 @@ export function loginStatus(
   const isOver = stage === "relogin" || nextMs === null
   return {
     ...loginFactsForStatus(token),
-    ...omitUndefined({ server: address && hideQuery(address), takeoverAdvised, waitingSince }),
+    ...omitUndefined({ server: address && shownUrl(address), takeoverAdvised, waitingSince }),
     stage,
     cause,
     since: sinceMs,

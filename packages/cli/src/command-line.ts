@@ -6,6 +6,7 @@
 
 import { Command, CommanderError, Option } from "commander"
 
+import { hasHiddenPart, withUrlAdvice } from "#base/shown-url"
 import { remoteLogins } from "#mcp/folders"
 import {
   defaultProfileDirectory,
@@ -16,7 +17,7 @@ import { expandProfilePath } from "#internal/io/machine/profile-path"
 import { packageVersion } from "#internal/io/machine/version"
 import type { Context } from "./context.ts"
 import { cliUsageError } from "./failure.ts"
-import { mcpLoginCommandText } from "./mcp-arguments.ts"
+import { MCP_URL_PLACE, mcpLoginCommandText, nameMcpLogin } from "./mcp-arguments.ts"
 import type { Output } from "./terminal/output.ts"
 import { wrapTerminalText } from "./terminal/text.ts"
 import { addAdoptCommand, addGatewayCommand } from "./commands/gateway/options.ts"
@@ -98,7 +99,10 @@ export function buildCommandParser(
   writeHelp: (text: string) => void,
   isShort: boolean = false,
 ): Command {
-  const program = new Command("quorate").hook("preAction", (_, action) => trimUrls(action))
+  const program = new Command("quorate").hook("preAction", (_, action) => {
+    refuseShownUrls(action)
+    trimUrls(action)
+  })
   let command = ""
   const context = (): Context => {
     const options = program.opts<StoreChoice>()
@@ -106,11 +110,16 @@ export function buildCommandParser(
     const { account } = options
     const remote = remoteLogins().find(({ name }) => name === account)
     const profile = store === undefined ? (remote?.profile ?? profileOf(options)) : ""
-    const login = remote && mcpLoginCommandText("login", remote.asked)
     // A login at an MCP server has its own client and redirect address.
-    if (login !== undefined && command === "login")
-      throw cliUsageError(`${account} is an MCP server`, `run: ${login}`)
-    if (account !== undefined) output.nameLogin(account, login)
+    if (remote !== undefined && command === "login") {
+      const hint = `run: ${mcpLoginCommandText("login", remote.asked)}`
+      throw cliUsageError(
+        `${remote.shownName} is an MCP server`,
+        withUrlAdvice(hint, MCP_URL_PLACE.stored),
+      )
+    }
+    if (remote !== undefined) nameMcpLogin(output, remote)
+    else if (account !== undefined) output.nameLogin(account)
     return { output, signal, store, profile }
   }
   program.hook("preAction", (_, action) => {
@@ -205,6 +214,16 @@ function profileOf(options: StoreChoice): string {
   const path = options.profile ?? (environment === "" ? defaultProfileDirectory() : environment)
   if (path === "") throw cliUsageError("--profile must be the path of a directory")
   return resolveUserPath(expandProfilePath(path))
+}
+
+/** A URL that was copied from a message would name another server or login than the real one. */
+function refuseShownUrls(command: Command): void {
+  const values = [...command.args, ...Object.values(command.optsWithGlobals())].flat().map(String)
+  if (!values.some((value) => value.includes("://") && hasHiddenPart(value))) return
+  throw cliUsageError(
+    "a URL has `...` in place of its query or user part, which quorate doesn't print",
+    "use the whole URL, as in your program's configuration",
+  )
 }
 
 /** A URL that is pasted between quotes often brings a space or a line break along. */

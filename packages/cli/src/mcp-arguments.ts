@@ -4,16 +4,17 @@
  * arguments are accepted without effect, and which are rejected with an alternative.
  */
 
-import { hideQuery } from "#base/shown-url"
+import { shownIfUrl, shownUrl, wholeUrlAdvice } from "#base/shown-url"
 import { shellWord } from "#base/typed"
 import { isJsonObject, parseJson } from "#oauth/json"
 import { isLoopback } from "#oauth/loopback"
 import type { ClientAuthentication } from "#oauth/types"
 import type { RedirectChoice, RemoteLoginOptions } from "#mcp/log-in"
-import type { OwnClient } from "#mcp/folders"
+import type { OwnClient, RemoteLogin } from "#mcp/folders"
 import { cliUsageError } from "./failure.ts"
 import { parseNameValueOptions, readFile } from "./input.ts"
 import { keyLocationOf } from "./terminal/key-text.ts"
+import type { Output } from "./terminal/output.ts"
 
 export interface McpCommandOptions {
   readonly account?: string
@@ -76,11 +77,20 @@ export const REJECTED_MCP_REMOTE_OPTIONS: Readonly<Record<string, string>> = {
   "--protocol <mode>": "messages pass unchanged, so use a client that speaks the server's protocol",
 }
 
+/** Where users find the URLs of a login, for `withUrlAdvice`. */
+export const MCP_URL_PLACE: Readonly<Record<"given" | "stored", string>> = {
+  given: "your MCP client's configuration",
+  stored: "your MCP client's configuration, or from `quorate mcp list --json`",
+}
+
 /**
- * Returns the command that makes the same login. It contains no secrets: the user puts them into a
- * file.
+ * Returns the command for the same login. It contains no secrets: the user puts the client's into a
+ * file, and completes the URLs.
  */
-export function mcpLoginCommandText(verb: "join" | "login", login: RedirectChoice): string {
+export function mcpLoginCommandText(
+  verb: "invite" | "join" | "login",
+  login: RedirectChoice,
+): string {
   const { account, callbackPath, client, host, metadataUrl, parameters = {}, port } = login
   const texts = {
     "--account": account,
@@ -90,16 +100,27 @@ export function mcpLoginCommandText(verb: "join" | "login", login: RedirectChoic
     "--client-metadata-url": metadataUrl,
   }
   const own =
-    client?.clientSecret === undefined ? JSON.stringify({ client_id: client?.clientId }) : "@FILE"
+    client?.clientSecret === undefined
+      ? JSON.stringify({ client_id: shownIfUrl(client?.clientId ?? "") })
+      : "@FILE"
   const words = [
-    login.url,
+    shownUrl(login.url),
     ...(port === undefined ? [] : [String(port)]),
-    ...Object.entries(texts).flatMap(([option, text]) => (text ? [option, text] : [])),
+    ...Object.entries(texts).flatMap(([option, text]) => (text ? [option, shownIfUrl(text)] : [])),
     ...(login.resource === null ? ["--disable-resource-parameter"] : []),
-    ...Object.entries(parameters).flatMap((pair) => ["--authorize-param", pair.join("=")]),
+    ...Object.entries(parameters).flatMap(([name, value]) => [
+      "--authorize-param",
+      `${name}=${shownIfUrl(value)}`,
+    ]),
     ...(client === undefined ? [] : ["--static-oauth-client-info", own]),
   ]
   return `quorate mcp ${verb} ${words.map(shellWord).join(" ")}`
+}
+
+/** Makes the messages of a command name the commands for this login. */
+export function nameMcpLogin(output: Output, { asked, shownName }: RemoteLogin): void {
+  const advice = wholeUrlAdvice(MCP_URL_PLACE.stored)
+  output.nameLogin(shownName, { command: mcpLoginCommandText("login", asked), advice })
 }
 
 /** @throws QuorateError kind `usage` that names the argument. */
@@ -124,7 +145,7 @@ export function parseMcpArguments(
   const isSafe = url.protocol === "https:" || isLoopback(url.hostname)
   if (!isSafe && typed.allowHttp !== true) {
     throw cliUsageError(
-      `${hideQuery(address)} is not encrypted`,
+      `${shownUrl(address)} is not encrypted`,
       "use https:, or --allow-http with a --header",
     )
   }

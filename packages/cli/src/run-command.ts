@@ -49,6 +49,7 @@ export async function runCommand(
     output.fail(reported)
     return exitCodeOf(reported)
   } finally {
+    output.explainHiddenUrl()
     clearInterval(alive)
     for (const name of ENDING_SIGNALS) process.off(name, end)
   }

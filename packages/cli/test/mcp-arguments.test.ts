@@ -49,7 +49,7 @@ test("the suggested login command contains everything that distinguishes the log
   const name = { account: "my work", parameters: { prompt: "consent" }, url: `${URL}?a=1&b=2` }
 
   expect(mcpLoginCommandText("login", { ...name, resource: null, client })).toBe(
-    `quorate mcp login "${URL}?a=1&b=2" --account "my work" --disable-resource-parameter ` +
+    `quorate mcp login "${URL}?..." --account "my work" --disable-resource-parameter ` +
       '--authorize-param "prompt=consent" --static-oauth-client-info @FILE',
   )
   expect(mcpLoginCommandText("join", { url: URL })).toBe(`quorate mcp join ${URL}`)

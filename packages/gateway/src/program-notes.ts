@@ -7,7 +7,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 
 import { tryOrNull } from "#base/errors"
-import { withQueryAdvice } from "#base/shown-url"
+import { shownUrl, withUrlAdvice } from "#base/shown-url"
 import { shellWord } from "#base/typed"
 import { writeDurably } from "#files/change-file"
 import { isJsonObject, parseJson } from "#oauth/json"
@@ -97,8 +97,25 @@ export function hasNeverAsked(clients: string, client: string): boolean {
 
 /** Returns the command that adopts the program again. */
 export function adoptCommand(profile: string, { adoption, file }: ProgramNote): string {
-  const words = [file, ...(adoption?.options ?? [])].map(shellWord)
-  return `${cliPrefixForProfile(profile)} adopt ${words.join(" ")}`
+  // The query of the gateway's URL has no effect, so the command works without it.
+  const options = (adoption?.options ?? []).map((word, at, all) =>
+    all[at - 1] === "--gateway" ? word.replace(/\?.*/s, "") : word,
+  )
+  return `${cliPrefixForProfile(profile)} adopt ${[file, ...options].map(shellWord).join(" ")}`
+}
+
+/** Returns the command that logs the program in at its own server, or null if it isn't known. */
+export function loginCommandIn({ adoption }: ProgramNote): string | null {
+  // The notes of 0.12.0 have the user part of the token URL.
+  return adoption?.loginCommand?.replace(/(?<=token_url=')[^']*/, shownUrl) ?? null
+}
+
+/** Completes a hint that names the token URL which the program had before it was adopted. */
+export function withTokenUrlAdvice(hint: string, file: string): string {
+  return withUrlAdvice(
+    hint,
+    `your provider, or from ${file}, where it follows \`before=\` in percent-encoding`,
+  )
 }
 
 /**
@@ -114,9 +131,10 @@ export function programLoginHint(profile: string): string | null {
     notes.find(({ adoption }) => adoption?.source === "imported") ??
     notes.find(({ adoption }) => adoption?.source === "same-client")
   if (note === undefined) return null
-  const command = note.adoption?.loginCommand
-  const how = command === undefined ? ", at its own token URL" : `: \`${command}\``
-  return withQueryAdvice(
+  const command = loginCommandIn(note)
+  const how = command === null ? ", at its own token URL" : `: \`${command}\``
+  return withTokenUrlAdvice(
     `log in with the program${how}. Then run \`${adoptCommand(profile, note)}\``,
+    note.file,
   )
 }

@@ -9,6 +9,7 @@ import { type Agent, type IncomingMessage, request } from "node:http"
 import { request as tlsRequest } from "node:https"
 
 import { quote } from "#base/errors"
+import { withoutSecrets } from "#base/without-secrets"
 import { httpAgentForUrl } from "#http/connection"
 import { waitForResponse } from "#http/answer"
 import { addSystemAuthorities } from "#http/authorities"
@@ -88,6 +89,18 @@ export class HttpClient {
     if (sent.method === "GET")
       answer.once("close", this.#access.onLogout?.(() => answer.destroy()) ?? (() => {}))
     return answer
+  }
+
+  /** A server that rejects a request may repeat its URL or its headers. */
+  withoutOwnSecrets(text: string): string {
+    const { password, search, searchParams } = this.#url
+    const encoded = search
+      .slice(1)
+      .split("&")
+      .map((part) => part.slice(part.indexOf("=") + 1))
+    // The last word of a header is the credential, as in `Bearer KEY`.
+    const words = this.#headers.flatMap(([, value]) => [value, value.split(" ").at(-1)])
+    return withoutSecrets(text, [password, ...encoded, ...searchParams.values(), ...words])
   }
 
   close(): void {

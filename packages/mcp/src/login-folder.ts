@@ -9,6 +9,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "nod
 import { dirname, join } from "node:path"
 
 import { tryOrNull } from "#base/errors"
+import { shownUrl } from "#base/shown-url"
 import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import type { ClientAuthentication } from "#oauth/types"
 import { fileVersion } from "#files/file-version"
@@ -39,7 +40,7 @@ export interface RemoteName {
   readonly parameters?: Readonly<Record<string, string>> | undefined
 }
 
-/** What this machine knows about the server and its login. It contains no secret. */
+/** What this machine knows about the server and its login. Only its URLs may contain secrets. */
 export interface RemoteRecord {
   readonly url: string
   readonly account: string | null
@@ -200,6 +201,8 @@ export interface RemoteLogin {
    * second one.
    */
   readonly name: string
+  /** The name for output, without the parts of the URL that may be secret. */
+  readonly shownName: string
   readonly profile: string
   readonly folder: LoginFolder
   readonly record: RemoteRecord
@@ -214,8 +217,9 @@ export function remoteLogins(): readonly RemoteLogin[] {
     const record = folder.record()
     if (record === null) return []
     const { account, url } = record
-    const name = account === null ? url : `${url} ${account}`
+    const suffix = account === null ? "" : ` ${account}`
+    const names = { name: url + suffix, shownName: shownUrl(url) + suffix }
     const asked = { ...record.asked, url, account: account ?? undefined }
-    return [{ name, profile: folder.profile(record.profile), folder, record, asked }]
+    return [{ ...names, profile: folder.profile(record.profile), folder, record, asked }]
   })
 }

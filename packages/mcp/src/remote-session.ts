@@ -189,8 +189,10 @@ export class RemoteSession {
       })
       const isStarting = isRead && mayWait && STARTING_STATUSES.has(head?.statusCode ?? 0)
       if (head !== null && !isStarting) {
-        const isStream = isEventStream(head) && head.statusCode === 200
-        return { head, text: isStream ? null : await readText(head) }
+        const { statusCode: status = 0 } = head
+        if (isEventStream(head) && status === 200) return { head, text: null }
+        const text = await readText(head)
+        return { head, text: status < 300 ? text : this.#http.withoutOwnSecrets(text) }
       }
       head?.destroy()
       await pause(waitMs, undefined, { signal: request.signal })

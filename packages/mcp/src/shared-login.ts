@@ -6,6 +6,7 @@
 
 import { setTimeout as pause } from "node:timers/promises"
 import { tryOrNull, isQuorateError, type QuorateError, loginError } from "#base/errors"
+import { shownIfUrl } from "#base/shown-url"
 import { watchFollowedFile } from "#files/followed-file"
 import { openLog } from "#internal/io/machine/log"
 import { raceWithAbort } from "#internal/session/keep-alive"
@@ -180,7 +181,8 @@ export class SharedLogin implements TokenSource {
       if (progress === null || (progress.at < startedAt && !isInProgress(progress))) continue
       if (progress.end === "done") return this.#askCluster({ rejected: requirements.rejected })
       if (progress.end !== null) throw new RemoteError(`${progress.reason}; run: ${command}`)
-      if (progress.task !== null && noted === null) tellUser((noted = progress.task))
+      if (progress.task !== null && noted === null)
+        tellUser((noted = taskForClient(progress.task, command)))
     }
     throw new RemoteError(
       noted === null ? `you have to log in; run: ${command}` : `${noted}, then try again`,
@@ -189,6 +191,16 @@ export class SharedLogin implements TokenSource {
 }
 
 const loginEnded = (): QuorateError => loginError("LOGIN_REQUIRED", "the login is no longer valid")
+
+/**
+ * The login page's address repeats the server's URL as `resource`, perhaps with a key. Clients log
+ * what the bridge says and show it to a model, so only the command then shows that address.
+ */
+function taskForClient(task: string, command: string): string {
+  const values = [...new URLSearchParams(/\?\S*/.exec(task)?.[0]).values()]
+  if (values.every((value) => shownIfUrl(value) === value)) return task
+  return `finish the login in your browser, or run: ${command}`
+}
 
 /** True if the process that logs in still exists and waits for the user. */
 function isInProgress(progress: LoginProgress | null): boolean {

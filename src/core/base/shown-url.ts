@@ -1,17 +1,46 @@
-/** Prepares URLs for messages. An endpoint's query may contain a key, as at Azure Functions. */
+/**
+ * Prepares URLs for output. A query may contain a key, as at Azure Functions and many MCP servers,
+ * and the user part may contain a password or a token.
+ */
 
 import { quote } from "./errors.ts"
 
-/** Replaces the query with `?...`. Also takes a text that isn't a valid URL. */
-export function hideQuery(url: string): string {
-  return url.replace(/\?.*/s, "?...")
-}
+/** The scheme, the user part as URL parsers find it, and the rest. */
+const PARTS = /^([^/?]*\/\/)?([^/?]*@)?(.*)$/s
+/** An unescaped `/` or `?` in a password makes it look like a port that isn't a number. */
+const CUT_PASSWORD = /^([^/?]*\/\/)[^/?@[]*:(?!\d*(?:[/?#]|$))[^/?@]*[/?].*@/s
 
-/** Completes a hint whose URL the user has to copy, if its query is hidden. */
-export function withQueryAdvice(hint: string): string {
-  return hint.includes("?...") ? `${hint}. Put the URL's query back in place of \`?...\`` : hint
+/**
+ * Replaces the query with `?...` and the user part with `...@`. Every URL that a user gave passes
+ * through here on its way to an output. Also takes a text that isn't a valid URL.
+ */
+export function shownUrl(url: string): string {
+  const [, before] = CUT_PASSWORD.exec(url) ?? []
+  if (before !== undefined) return `${before}...`
+  const [, scheme = "", user, rest = ""] = PARTS.exec(url) ?? []
+  return `${scheme}${user === undefined ? "" : "...@"}${rest.replace(/\?.*/s, "?...")}`
 }
 
 export function quoteUrl(url: string): string {
-  return quote(hideQuery(url), 256)
+  return quote(shownUrl(url), 256)
+}
+
+/** For a value that may be a URL or a name, such as an audience or a client ID. */
+export function shownIfUrl(value: string): string {
+  return value.includes("://") ? shownUrl(value) : value
+}
+
+/** True if the text has a URL of which {@link shownUrl} has hidden a part. */
+export function hasHiddenPart(text: string): boolean {
+  return /\?\.\.\.|\/\/\.\.\.@/.test(text)
+}
+
+/** @param place completes "copy the whole URL from". */
+export function wholeUrlAdvice(place: string): string {
+  return `\`...\` hides a part of the URL that may be secret: copy the whole URL from ${place}`
+}
+
+/** Completes a hint whose URL the user has to copy, if a part of that URL is hidden. */
+export function withUrlAdvice(hint: string, place: string): string {
+  return hasHiddenPart(hint) ? `${hint}. ${wholeUrlAdvice(place)}` : hint
 }

@@ -4,6 +4,7 @@
  * decides with which parameters a refresh asks for them.
  */
 
+import { shownIfUrl } from "../base/shown-url.ts"
 import type { Parsed } from "../base/loose-json.ts"
 import {
   checkedRefreshParameters,
@@ -93,7 +94,7 @@ export function isSameTarget(a: TokenTarget | null, b: TokenTarget | null): bool
 
 /** Returns the name of a target for users. */
 export function nameOfTarget({ audience, resource, scope }: TokenTarget): string {
-  return resource ?? audience ?? scope ?? ""
+  return shownIfUrl(resource ?? audience ?? scope ?? "")
 }
 
 /**

@@ -1,10 +1,10 @@
 /** Makes what a storage has said fit for a status, a log or an error. */
 
 import { sanitizeLine } from "../../core/base/errors.ts"
+import { shownIfUrl } from "../../core/base/shown-url.ts"
+import { withoutSecrets } from "../../core/base/without-secrets.ts"
 
 const LENGTH_MAX = 300
-/** Anything shorter is a name rather than a secret, and may be part of an ordinary word. */
-const SECRET_LENGTH_MIN = 8
 /** What git and ssh print whatever the cause is, and a host's frame around its message. */
 const NOISE =
   /^(?:[=\-*@\s]*$|To |Done$|hint:|debug\d:|Warning: Permanently added|\*\* (?:WARNING: connection is not using a post-quantum|This session may be vulnerable|The server may need to be upgraded)|error: failed to push|fatal: (?:Could not read from remote|early EOF|the remote end hung up)|\S+: unexpected disconnect|Please make sure you have|and the repository exists)/
@@ -14,21 +14,17 @@ export function isNoise(line: string): boolean {
   return NOISE.test(line)
 }
 
-/** Returns one line of limited length, without the `secrets` and the credentials in any URL. */
+/** Returns one line of limited length, without the `secrets` and the credentials or query of any URL. */
 export function storageWords(
   parts: readonly string[],
   secrets: readonly (string | undefined)[] = [],
 ): string {
-  let text = parts.join(" ")
-  for (const secret of secrets)
-    if (secret !== undefined && secret.length >= SECRET_LENGTH_MIN)
-      text = text.replaceAll(secret, "***")
-  const words = text
+  const words = withoutSecrets(parts.join(" "), secrets)
     .split(/\s+/)
     .filter(Boolean)
     .slice(0, LENGTH_MAX)
     // A rule in the user's configuration of git may have added credentials to the URL.
-    .map((word) => withoutCredentials(word))
+    .map((word) => shownIfUrl(withoutCredentials(word)))
   return sanitizeLine(words.join(" ")).slice(0, LENGTH_MAX)
 }
 

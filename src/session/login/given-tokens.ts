@@ -7,6 +7,7 @@ import { type QuorateError, quote, usageError } from "../../core/base/errors.ts"
 import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
 import { fieldFinder } from "../../core/oauth/json.ts"
 import type { KnownServer } from "../../core/oauth/servers/known-server.ts"
+import { shownIfUrl } from "../../core/base/shown-url.ts"
 import { parametersAndTargets, nameOfTarget, type TargetOptions } from "../../core/oauth/targets.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type { ProviderSettings, TokenResponse } from "../../core/oauth/types.ts"
@@ -70,7 +71,7 @@ function readGiven(
 function refuseTokensOfOtherClient(owner: unknown, clientId: string | null): void {
   if (typeof owner !== "string" || clientId === null || owner === clientId) return
   throw unusableTokens(
-    `they belong to the client ${quote(owner, 128)}, and this login to ${quote(clientId, 128)}`,
+    `they belong to the client ${quote(shownIfUrl(owner), 128)}, and this login to ${quote(shownIfUrl(clientId), 128)}`,
     "a server accepts a refresh token only from the client that it was issued to, so log in with this client",
   )
 }

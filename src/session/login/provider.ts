@@ -4,7 +4,7 @@
  */
 
 import { quote, usageError, type QuorateError } from "../../core/base/errors.ts"
-import { quoteUrl } from "../../core/base/shown-url.ts"
+import { shownIfUrl } from "../../core/base/shown-url.ts"
 import { clientNotConfiguredError } from "../../core/status/permissions.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import type {
@@ -33,7 +33,7 @@ export function providerMismatch(
   wanted: ClientIdentity,
 ): QuorateError {
   const saved = Object.entries(identityOf(known)).flatMap(([name, value]) =>
-    value === null ? [] : [`${name} ${name === "clientId" ? quote(value, 256) : quoteUrl(value)}`],
+    value === null ? [] : [`${name} ${quote(shownIfUrl(value), 256)}`],
   )
   return usageError(
     "PROVIDER_MISMATCH",

@@ -5,6 +5,7 @@
 
 import { isSameRedirectUri, type Redirect } from "../../core/ports/redirect.ts"
 import { type QuorateError, usageError } from "../../core/base/errors.ts"
+import { shownUrl } from "../../core/base/shown-url.ts"
 import { isLoopback } from "../../core/oauth/loopback.ts"
 
 /** The logins of one session that wait for a URL with the application's own scheme. */
@@ -74,7 +75,7 @@ export function usesLoopbackRedirect(uri: string): boolean {
  */
 export function loginPageErrorHint(uri: string, scope: string | null): string {
   const asked = scope === null ? "and may need a scope" : `and the scope ${scope}`
-  return `if the server's page shows an error: the provider must allow this client the redirect URI ${uri}, ${asked}`
+  return `if the server's page shows an error: the provider must allow this client the redirect URI ${shownUrl(uri)}, ${asked}`
 }
 
 function wrongRedirect(what: string): QuorateError {

@@ -282,7 +282,7 @@ test("after the program's own login, the URL of --gateway isn't taken for its se
   expect(remotesIn(read(file))[0]?.tokenUrl).toBe(`${at[1]}/oauth/token`)
 })
 
-test("the first hint says to put a hidden query back, and names no local profile for the other device", async () => {
+test("the first hint says where a hidden query is, and names no local profile for the other device", async () => {
   const one = await lab()
   const remote = `client_id = a\ntoken_url = ${one.server.tokenEndpoint}?code=THE-KEY`
   const file = one.file("rclone.conf", `[files]\n${remote}\ntoken = {"refresh_token":"its-own"}\n`)
@@ -291,6 +291,8 @@ test("the first hint says to put a hidden query back, and names no local profile
   const init = await one.run(...commandIn(stderr, "init"))
 
   expect(stderr).not.toContain("THE-KEY")
-  expect(stderr).toMatch(/query back.*`quorate invite` there and `quorate --profile \S+ up` here/)
-  expect(init).toMatchObject({ code: 2, stderr: expect.stringContaining("query back") })
+  expect(stderr).toMatch(
+    /whole URL from \S+rclone.conf.*`quorate invite` there and `quorate --profile \S+ up` here/,
+  )
+  expect(init).toMatchObject({ code: 2, stderr: expect.stringContaining("whole URL") })
 })

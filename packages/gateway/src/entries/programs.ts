@@ -18,9 +18,11 @@ export {
   adoptCommand,
   awaitFirstRequest,
   hasNeverAsked,
+  loginCommandIn,
   programNotes,
   readLoginReleaseNote,
   readNote,
+  withTokenUrlAdvice,
   writeLoginReleaseNote,
   writeNote,
 } from "../program-notes.ts"

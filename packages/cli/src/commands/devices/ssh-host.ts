@@ -15,12 +15,13 @@ import { text } from "node:stream/consumers"
 import { pipeline } from "node:stream/promises"
 
 import { errorCodeOrNull } from "#base/errors"
-import { shellWord } from "#base/typed"
+import { withUrlAdvice } from "#base/shown-url"
 import { remoteLogins } from "#mcp/folders"
 import { isQuorateExecutable } from "#internal/io/machine/child-program"
 import { defaultProfileDirectory, loginsDirectory } from "#internal/io/machine/profile"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
+import { MCP_URL_PLACE, mcpLoginCommandText } from "../../mcp-arguments.ts"
 import { readExecutablePlatform } from "./executable-platform.ts"
 import { type SshRoute, tunnelOptions } from "./ssh-route.ts"
 
@@ -67,10 +68,9 @@ function refuseMcpLogin(profile: string): void {
   const login = remoteLogins().find((one) => one.profile === profile)
   if (login === undefined) return
   const { account, url } = login.asked
-  const named = account === undefined ? "" : ` --account ${shellWord(account)}`
   throw cliUsageError(
     "--ssh can't share the login of an MCP server",
-    `run: quorate mcp invite ${shellWord(url)}${named}`,
+    withUrlAdvice(`run: ${mcpLoginCommandText("invite", { account, url })}`, MCP_URL_PLACE.stored),
   )
 }
 

@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { type QuorateError, retryableError } from "#base/errors"
+import { shownUrl } from "#base/shown-url"
 import { TOKEN_PATH } from "#gateway/adoption"
 import { gatewayAddress, identifyGateway, portTakenText } from "#gateway/programs"
 import { parseTarget } from "#http/target"
@@ -49,7 +50,7 @@ export async function waitForGateway(
     if (who === "stranger")
       throw retryableError(
         "HOST_BUSY",
-        portTakenText(gateway),
+        portTakenText(shownUrl(gateway)),
         "nothing was changed; try again afterwards",
       )
     if (performance.now() >= endsMs) return false
@@ -60,7 +61,7 @@ export async function waitForGateway(
 export function noGateway(gateway: string): QuorateError {
   return retryableError(
     "HOST_BUSY",
-    `no gateway responds at ${gateway}`,
+    `no gateway responds at ${shownUrl(gateway)}`,
     "start `quorate gateway` for this login, then try again; nothing is lost",
   )
 }

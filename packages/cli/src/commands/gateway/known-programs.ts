@@ -3,7 +3,7 @@
  * the program reads its token URL from the file, and whether it saves a new refresh token.
  */
 
-import { hideQuery } from "#base/shown-url"
+import { shownUrl } from "#base/shown-url"
 import { shellWord } from "#base/typed"
 import { asObjectOrEmpty, type JsonObject, parseJson } from "#oauth/json"
 import { documentOf, type FileLogin, ownTokenUrl, textAt } from "#gateway/adoption"
@@ -128,7 +128,7 @@ export function clientOfProgram(text: string, login: FileLogin): string | null {
 export function initOptionsFor(file: string, text: string, login: FileLogin): string {
   const own = ownTokenUrl(login)
   const issuer = isOfCodex(text, login) ? "https://auth.openai.com" : serviceOf(text, login)?.issuer
-  const server = own === null ? ["--issuer", issuer ?? "URL"] : ["--token-endpoint", hideQuery(own)]
+  const server = own === null ? ["--issuer", issuer ?? "URL"] : ["--token-endpoint", shownUrl(own)]
   const secret = login.hasSecret ? ["--client-secret-file", file] : []
   const words = [...server, "--client-id", clientOfProgram(text, login) || "ID", ...secret]
   return words.map(shellWord).join(" ")
@@ -141,7 +141,7 @@ export function loginCommandOf(file: string, text: string, login: FileLogin): st
   // The file names the gateway, which can't finish a login. So the command has the real URL.
   return reconnectCommand(login.name.slice(1, -1), {
     file,
-    tokenUrl: hideQuery(ownTokenUrl(login) ?? ""),
+    tokenUrl: shownUrl(ownTokenUrl(login) ?? ""),
   })
 }
 

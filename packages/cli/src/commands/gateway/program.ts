@@ -6,7 +6,7 @@
 import { realpathSync } from "node:fs"
 
 import { errorCodeOrNull, isQuorateError, retryableError } from "#base/errors"
-import { hideQuery } from "#base/shown-url"
+import { shownUrl } from "#base/shown-url"
 import type { ProviderSettings } from "#oauth/types"
 import { type FileLogin, Mover, readProgramFile } from "#gateway/adoption"
 import { hasMoves } from "#gateway/programs"
@@ -150,7 +150,5 @@ export function describeProviderMismatch(
       "try again when the server can be reached; nothing was changed",
     )
   }
-  return own?.href === URL.parse(tokenEndpoint)?.href
-    ? null
-    : `the token URL ${hideQuery(tokenUrl)}`
+  return own?.href === URL.parse(tokenEndpoint)?.href ? null : `the token URL ${shownUrl(tokenUrl)}`
 }

@@ -5,6 +5,7 @@
 
 import { basename, join } from "node:path"
 
+import { shownUrl } from "#base/shown-url"
 import {
   DEFAULT_CLIENT,
   parseListenAddress,
@@ -18,6 +19,7 @@ import { type RemoteLogin, remoteLogins, remotesDirectory } from "#mcp/folders"
 import { waitForAbort, type Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import {
+  MCP_URL_PLACE,
   type McpCommandOptions,
   type McpRemoteConfig,
   parseMcpArguments,
@@ -74,7 +76,7 @@ export async function serveAll(
   const remote = (name: string): RemoteMcpServer | null => {
     const found = logins().find((login) => nameOf(login) === name)
     if (found === undefined) return null
-    const access = loginAt(found.folder, found.asked, note)
+    const access = loginAt(found.folder, found.asked, note, MCP_URL_PLACE.stored)
     const hasCookies = options.disableCookies !== true
     const http = new HttpClient(new URL(found.asked.url), access, own.headers, hasCookies)
     return new HttpBridge(http, own.isIgnored)
@@ -87,7 +89,9 @@ export async function serveAll(
       const { record } = login
       return { at: `${url}/${nameOf(login)}`, url: record.url, account: record.account }
     })
-    const lines = servers.map((one) => `${one.at}  ${one.url} ${one.account ?? ""}`.trim())
+    const lines = servers.map((one) =>
+      `${one.at}  ${shownUrl(one.url)} ${one.account ?? ""}`.trim(),
+    )
     output.answer(
       { event: "listening", url, servers },
       [`listening at ${url}`, ...lines].join("\n"),

@@ -2,8 +2,8 @@
  * `mcp login`, `logout`, `status` and `list`: the commands for the logins of remote MCP servers.
  */
 
-import { refusedError, loginError } from "#base/errors"
-import { hideQuery } from "#base/shown-url"
+import { type QuorateError, refusedError, loginError } from "#base/errors"
+import { hasHiddenPart, shownUrl, wholeUrlAdvice, withUrlAdvice } from "#base/shown-url"
 import {
   endUnusedLogins,
   logIn,
@@ -20,8 +20,10 @@ import type { LoginStep } from "#api/types"
 import type { Context } from "../../context.ts"
 import { readLine } from "../../input.ts"
 import {
+  MCP_URL_PLACE,
   mcpLoginCommandText,
   type McpCommandOptions,
+  nameMcpLogin,
   parseMcpLoginArguments,
 } from "../../mcp-arguments.ts"
 import { tableText } from "../../terminal/text.ts"
@@ -91,8 +93,12 @@ export function loginFor(wanted: RemoteLoginOptions): RemoteLogin {
   const { directory } = loginFolderFor(wanted)
   const found = remoteLogins().find(({ folder }) => folder.directory === directory)
   if (found !== undefined) return found
-  const hint = `run: ${mcpLoginCommandText("login", wanted)}`
-  throw loginError("LOGIN_REQUIRED", `there is no login for ${hideQuery(wanted.url)}`, hint)
+  throw noLogin(wanted)
+}
+
+function noLogin(wanted: RemoteLoginOptions): QuorateError {
+  const hint = withUrlAdvice(`run: ${mcpLoginCommandText("login", wanted)}`, MCP_URL_PLACE.given)
+  return loginError("LOGIN_REQUIRED", `there is no login for ${shownUrl(wanted.url)}`, hint)
 }
 
 const ANSWER: Readonly<Record<Exclude<LoginResult, "busy">, string>> = {
@@ -146,9 +152,9 @@ export async function logout(
 }
 
 /** Lets other commands work with the login. Their messages then name the commands for it. */
-export function contextOf(context: Context, { asked, name, profile }: RemoteLogin): Context {
-  context.output.nameLogin(name, mcpLoginCommandText("login", asked))
-  return { ...context, profile }
+export function contextOf(context: Context, login: RemoteLogin): Context {
+  nameMcpLogin(context.output, login)
+  return { ...context, profile: login.profile }
 }
 
 export async function status(
@@ -175,13 +181,14 @@ export async function list({ output }: Context): Promise<void> {
     issuer,
     profile,
   }))
-  const rows = known.map(({ account, issuer, url }) => [url, account ?? "-", issuer])
+  const rows = known.map(({ account, issuer, url }) => [shownUrl(url), account ?? "-", issuer])
   const table = [["SERVER", "ACCOUNT", "LOGS IN AT"], ...rows]
   const text =
     rows.length === 0
       ? "No logins. To log in: quorate mcp login URL"
       : tableText(table, output.paint)
   output.answer({ servers: known }, text)
+  if (!output.json && hasHiddenPart(text)) output.note(wholeUrlAdvice("`quorate mcp list --json`"))
 }
 
 /**
@@ -194,9 +201,5 @@ export function loginsAt(address: string, account: string | undefined): readonly
     ({ record }) => record.url === address && record.account === (account ?? null),
   )
   if (found.length > 0) return found
-  throw loginError(
-    "LOGIN_REQUIRED",
-    `there is no login for ${hideQuery(address)}`,
-    `run: ${mcpLoginCommandText("login", { url: address, account })}`,
-  )
+  throw noLogin({ url: address, account })
 }

@@ -4,11 +4,13 @@
  */
 
 import { isQuorateError, withErrorMessage } from "#base/errors"
+import { withUrlAdvice } from "#base/shown-url"
 import { bridge, HttpClient, SharedLogin, type TokenSource } from "#mcp"
 import type { RemoteLoginOptions } from "#mcp/log-in"
 import { type LoginFolder, loginFolderFor } from "#mcp/folders"
 import type { Context } from "../../context.ts"
 import {
+  MCP_URL_PLACE,
   mcpLoginCommandText,
   type McpCommandOptions,
   parseMcpArguments,
@@ -25,7 +27,7 @@ export async function bridgeTo(
   const note = (text: string): void => void (options.silent === true || output.note(text))
   notes.forEach(note)
   const folder = login === null ? undefined : loginFolderFor(login)
-  const access = login && folder ? loginAt(folder, login, note) : NO_LOGIN
+  const access = login && folder ? loginAt(folder, login, note, MCP_URL_PLACE.given) : NO_LOGIN
   const http = new HttpClient(url, access, headers, options.disableCookies !== true)
   const { stdin: input, stdout } = process
   if (input.isTTY) note(TYPED)
@@ -44,18 +46,23 @@ const TYPED =
 
 const NO_LOGIN: TokenSource = { token: async () => null, tokenAfterRefusal: async () => null }
 
-/** The login that this machine has for a remote server. */
+/**
+ * The login that this machine has for a remote server.
+ *
+ * @param urlPlace where the user finds the server's whole URL.
+ */
 export function loginAt(
   folder: LoginFolder,
   login: RemoteLoginOptions,
   note: (text: string) => void,
+  urlPlace: string,
 ): SharedLogin {
   const command = mcpLoginCommandText("login", login)
   return new SharedLogin({
     folder,
     ask: (profile, requirement) =>
       tokenFromProcess(profile, requirement).catch((error: unknown) => {
-        throw withLoginCommand(error, command)
+        throw withLoginCommand(error, command, urlPlace)
       }),
     // These options may contain a client's secret, so they don't go into the arguments.
     startLogin: (wanted) => {
@@ -65,17 +72,14 @@ export function loginAt(
         `${JSON.stringify({ ...login, ...wanted, directory })}\n`,
       )
     },
-    command,
+    command: withUrlAdvice(command, urlPlace),
     tellUser: note,
   })
 }
 
 /** `quorate login` would address another login, so the hint names this server's command. */
-function withLoginCommand(error: unknown, command: string): unknown {
+function withLoginCommand(error: unknown, command: string, urlPlace: string): unknown {
   if (!isQuorateError(error)) return error
-  return withErrorMessage(
-    error,
-    error.message,
-    error.hint?.replaceAll("quorate login", () => command),
-  )
+  const hint = error.hint?.replaceAll("quorate login", () => command)
+  return withErrorMessage(error, error.message, hint && withUrlAdvice(hint, urlPlace))
 }
