@@ -3,7 +3,16 @@
 // Follows what `adopt`, `status` and `doctor` say about a program, from an empty home to a working
 // program, and again after its grant has ended or it has logged out.
 
-import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs"
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test } from "vitest"
@@ -154,6 +163,25 @@ test("`status` and `doctor` show a program that has never asked, and one that ha
   await logIn()
   await one.run(...adopt, "--yes")
   expect(await send("token")).toBe(200)
+})
+
+test("`adopt` and `doctor` warn while other users can read the placeholder, and keep the mode", async () => {
+  const { at, one, settings } = await adoptingLab()
+  const { file } = await settings("rclone.conf")
+  const said = async (mode: number): Promise<readonly string[]> => {
+    chmodSync(file, mode)
+    const ran = [await one.run("adopt", file, "--yes", ...at), await one.run("doctor")]
+    expect([...ran.map(({ code }) => code), statSync(file).mode & 0o777]).toEqual([0, 0, mode])
+    return ran.map(({ stderr, stdout }) => stdout + stderr)
+  }
+
+  for (const text of [...(await said(0o644)), ...(await said(0o640))])
+    expect(text).toMatch(/other users can read \S+rclone.conf.*chmod 600 \S+rclone.conf/)
+  for (const text of await said(0o600)) expect(text).not.toContain("other users")
+
+  chmodSync(file, 0o644)
+  await logInLikeRclone(one, file)
+  expect((await one.run("doctor")).stdout).not.toContain("other users")
 })
 
 test("`release` of a file that is gone revokes the placeholder in its copies", async () => {
