@@ -64,7 +64,7 @@ makeExecutable(executable, {
 })
 const licences = join(PARTS, "third-party-licenses.txt")
 const native = [join(KEYRING, "keyring"), keyring.directory]
-const texts = [licencesOf([metafile]), ...native.map(licenceOf), nodeLicence(PARTS, OUT)]
+const texts = [licencesOf([metafile]), ...native.map(licenceOf), nodeLicence()]
 writeFileSync(licences, texts.join("\n"))
 const components = JSON.stringify(withNode(sbomOf([metafile], native)), null, 2)
 const sbom = part(`${RELEASE_NAME}.cdx.json`, `${components}\n`)

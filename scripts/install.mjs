@@ -8,7 +8,7 @@ import { spawn } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 
-import { isNodeMissing, NODE_PROBLEM } from "./node/problem.mjs"
+import { isNodeMissing, NODE_PROBLEM, restoreNodeCommand } from "./node/own.mjs"
 
 /** The build, with which each installation ends, copies the lock file. */
 const BUILT_OF = "dist/checkout/package-lock.json"
@@ -25,8 +25,10 @@ const isInstalled =
   existsSync(BUILT_OF) &&
   readFileSync(BUILT_OF).equals(readFileSync("package-lock.json"))
 if (isInstalled && isNodeMissing()) fail(NODE_PROBLEM)
-else if (isInstalled) run("node scripts/build.ts", "inherit")
-else {
+else if (isInstalled) {
+  restoreNodeCommand()
+  run("node scripts/build.ts", "inherit")
+} else {
   process.stdout.write("Setting up this checkout, once. It takes some minutes.\n")
   const progress = showProgress()
   const npm = run("npm install --no-progress --loglevel=http", "pipe")

@@ -15,7 +15,7 @@ const VARIANTS = [
   // Noise's default primitives are never called, because each node gets `noise-crypto.ts`. On Node
   // they still instantiate two WebAssembly modules, which take several MB of memory.
   {
-    within: /[/\\]libp2p-noise[/\\]/,
+    within: /[/\\]@libp2p[/\\]noise[/\\]/,
     filter: /^\.\/crypto\/index\.js$/,
     variant: "crypto/index.browser.js",
   },

@@ -7,9 +7,10 @@
  * Users of the tarball would be asked to approve a `prepare` script.
  */
 
+import { spawnSync } from "node:child_process"
 import { existsSync } from "node:fs"
 
-import { NODE_PROBLEM } from "./node/problem.mjs"
+import { NODE_PROBLEM, ownNode, restoreNodeCommand } from "./node/own.mjs"
 
 const { NODE_ENV, npm_config_dry_run, npm_config_package_lock_only } = process.env
 // npm sets NODE_ENV for `--omit=dev`.
@@ -22,6 +23,10 @@ if (!existsSync("node_modules/esbuild")) {
     fail(
       `quorate can't be built: its development packages are missing. Run \`npm install\` in ${process.cwd()}`,
     )
+} else if (restoreNodeCommand()) {
+  // Without that command, npm has started this file on the system's Node.
+  const { status } = spawnSync(ownNode(), process.argv.slice(1), { stdio: "inherit" })
+  process.exitCode = status ?? 1
 } else if (process.features.typescript) await import("./build.ts")
 else fail(NODE_PROBLEM)
 

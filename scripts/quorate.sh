@@ -3,7 +3,7 @@
 # TypeScript as it stands. The package has dist/lib/entry.cjs instead.
 file=$(readlink -f "$0")
 root=${file%/scripts/*}
-node=$root/node_modules/node/bin/node
+node=$root/node_modules/.bin/node
 [ -x "$node" ] || node=node
 if . "$root/scripts/built.sh"; then exec "$node" "$root/dist/checkout/entry.cjs" "$@"; fi
 # An older Node of the system's own cannot even read the file that would say so.

@@ -4,6 +4,8 @@ import { join } from "node:path"
 import { expect, test } from "vitest"
 
 import lock from "../package-lock.json" with { type: "json" }
+import { PINNED } from "../scripts/node/own.mjs"
+import pinned from "../scripts/node/package.json" with { type: "json" }
 
 interface Locked {
   readonly integrity?: string
@@ -11,7 +13,7 @@ interface Locked {
   readonly hasInstallScript?: boolean
 }
 
-test("every package is pinned by its hash, and Node alone may run a script when it is installed", () => {
+test("every package is pinned by its hash, and none may run a script when it is installed", () => {
   const read = (name: string): unknown =>
     JSON.parse(readFileSync(join(import.meta.dirname, "..", name), "utf8"))
   const { packages } = read("package-lock.json") as { packages: Record<string, Locked> }
@@ -27,9 +29,15 @@ test("every package is pinned by its hash, and Node alone may run a script when 
     installed.filter(([, { integrity }]) => integrity?.startsWith("sha512-") !== true),
   ).toEqual([])
   expect(wantScripts.filter((name) => allowScripts[name] === undefined)).toEqual([])
-  expect(Object.keys(allowScripts).filter((name) => allowScripts[name])).toEqual(["node"])
+  expect(Object.keys(allowScripts).filter((name) => allowScripts[name])).toEqual([])
 })
 
-test("the scripts find the checkout's Node, but an installation doesn't depend on it", () => {
-  expect(lock.packages["node_modules/node"]).toMatchObject({ dev: true, optional: true })
-})
+// npm silently leaves out an optional package whose version doesn't exist.
+test.for(Object.keys(pinned.optionalDependencies))(
+  "the lock file has the pinned Node as %s, but an installation doesn't depend on it",
+  (name) => {
+    expect(lock.packages).toMatchObject({
+      [`node_modules/${name}`]: { version: PINNED, dev: true, optional: true },
+    })
+  },
+)

@@ -1,5 +1,5 @@
 # Builds the `quorate` executable on each system and attaches it to the release of a tag such as v0.8.0. A security release of Node
-# needs a new release of quorate, because the executable contains Node: update `node` in scripts/node/package.json, raise the version,
+# needs a new release of quorate, because the executable contains Node: update scripts/node/package.json, raise the version,
 # and push its tag. A manual run only builds the files and keeps them as artifacts.
 name: release
 on: { push: { tags: ["v*"] }, workflow_dispatch: {} }

@@ -1,16 +1,11 @@
-/**
- * Prepares the Node that goes into the executable. `npm install` has put the program into
- * `node_modules`, but its licence is only in the package from which npm took it.
- */
+/** Prepares the Node that goes into the executable. `npm install` has put it into `node_modules`. */
 
-import { execFileSync, execSync } from "node:child_process"
-import { copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { execFileSync } from "node:child_process"
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
+import { basename, join } from "node:path"
 
-import pinned from "../node/package.json" with { type: "json" }
-import { ROOT } from "../../cluster/programs.ts"
+import { ownNode, PINNED } from "../node/own.mjs"
 
-const VERSION = pinned.optionalDependencies.node
 const { arch, platform } = process
 
 /**
@@ -19,13 +14,8 @@ const { arch, platform } = process
  * @returns its path in `directory`.
  */
 export function bareNode(directory: string): string {
-  const name = platform === "win32" ? "node.exe" : "node"
-  const installed = join(ROOT, "node_modules/node/bin", name)
-  if (!existsSync(installed))
-    throw new Error(
-      `the executable needs Node ${VERSION} from npm, which wasn't installed for ${platform}-${arch}`,
-    )
-  const copy = join(directory, name)
+  const installed = installedNode()
+  const copy = join(directory, basename(installed))
   if (platform === "linux") writeFileSync(copy, withoutSymbols(readFileSync(installed)))
   else copyFileSync(installed, copy)
   if (platform === "darwin") execFileSync("codesign", ["--remove-signature", copy])
@@ -52,21 +42,15 @@ function withoutSymbols(program: Buffer): Buffer {
   return program.subarray(0, Math.max(...ends))
 }
 
-/**
- * @param work - a directory for temporary files.
- * @param out - where the licence is kept for the next build.
- */
-export function nodeLicence(work: string, out: string): string {
-  const kept = join(out, `node-${VERSION}-license.txt`)
-  if (!existsSync(kept)) {
-    const system = platform === "win32" ? "win" : platform
-    const name = `node${platform === "darwin" && arch === "arm64" ? "-bin" : ""}-${system}-${arch}`
-    // npm is a script on Windows, so it needs a shell.
-    const run = (command: string): unknown =>
-      execSync(command, { cwd: work, stdio: ["ignore", "ignore", "inherit"] })
-    run(`npm pack --silent --prefer-offline ${name}@${VERSION}`)
-    run(`tar -xzf ${name}-${VERSION}.tgz package/LICENSE`)
-    renameSync(join(work, "package/LICENSE"), kept)
-  }
-  return `=== Node.js ${VERSION} ===\n\n${readFileSync(kept, "utf8")}`
+export function nodeLicence(): string {
+  const text = readFileSync(join(installedNode(), "../../LICENSE"), "utf8")
+  return `=== Node.js ${PINNED} ===\n\n${text}`
+}
+
+function installedNode(): string {
+  const path = ownNode()
+  if (path !== undefined) return path
+  throw new Error(
+    `the executable needs Node ${PINNED} from npm, which wasn't installed for ${platform}-${arch}`,
+  )
 }

@@ -1,17 +1,18 @@
 import { spawnSync } from "node:child_process"
 import { cpSync, mkdirSync, writeFileSync } from "node:fs"
-import { delimiter, dirname, join } from "node:path"
+import { delimiter, dirname, join, relative } from "node:path"
 
 import { expect, test } from "vitest"
 
 import { ROOT } from "../../cluster/programs.ts"
-import pinned from "../../scripts/node/package.json" with { type: "json" }
+import { ownNode, PINNED } from "../../scripts/node/own.mjs"
 import { isPosix } from "../helpers/portable.ts"
 import { testDirectory } from "../io/storage/directory.ts"
 
 const PACKAGES =
   "mkdir -p node_modules/esbuild dist/checkout; touch node_modules/.package-lock.json"
-const NODE = "mkdir -p node_modules/node/bin; touch node_modules/node/bin/node"
+const OWN = relative(ROOT, ownNode() ?? ROOT)
+const NODE = `mkdir -p ${dirname(OWN)}; touch ${OWN}`
 const BUILD = "cp package-lock.json dist/checkout"
 const ONE_LINE = /^Install Node [\d.]+ or newer from nodejs\.org: this is Node [^\n]+\n$/
 
@@ -31,7 +32,7 @@ function checkout(npm: string): (version: string) => { status: number | null; st
   }
 }
 
-test.runIf(isPosix)("an old Node is enough if npm installs the checkout's own", () => {
+test.runIf(isPosix && OWN !== "")("an old Node is enough if npm installs its own", () => {
   const start = checkout(`${PACKAGES}; ${NODE}; ${BUILD}`)
 
   expect(start("20.0.0")).toMatchObject({ status: 0, stderr: "" })
@@ -42,7 +43,7 @@ test.runIf(isPosix)("without the checkout's own Node, the system's must be new e
 
   for (const version of ["22.19.0", "24.3.0"])
     expect(start(version)).toMatchObject({ status: 1, stderr: expect.stringMatching(ONE_LINE) })
-  for (const version of [pinned.optionalDependencies.node, "100.0.0"])
+  for (const version of [PINNED, "100.0.0"])
     expect(start(version)).toMatchObject({ status: 0, stderr: "" })
 })
 

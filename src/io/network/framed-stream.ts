@@ -59,8 +59,6 @@ export class FramedStream {
     this.#handlers = handlers
     updateSeldom(stream)
     stream.addEventListener("message", (event) => this.#receive(event.data.subarray()))
-    // Use the event instead of `onDrain()`, which always resolves at once after its first use
-    // (@libp2p/utils 7.4.1).
     stream.addEventListener("drain", () => this.#flush())
     stream.addEventListener("remoteCloseWrite", () => this.#end("closed"))
     stream.addEventListener("close", (event) => this.#end(event.error ? "reset" : "closed"))
@@ -168,7 +166,7 @@ export async function closeConnection(connection: Connection): Promise<void> {
 
 /**
  * Makes Yamux, which puts several streams into one connection, send fewer window updates. It would
- * answer every message with one (libp2p-yamux 8.0.1), which costs a packet and wakes the peer. The
+ * answer every message with one (@libp2p/yamux 8.0.3), which costs a packet and wakes the peer. The
  * sender only needs an update when half of the window is used.
  */
 function updateSeldom(stream: Stream & Partial<YamuxWindow>): void {

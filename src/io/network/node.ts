@@ -4,8 +4,8 @@
  * manages the connections.
  */
 
-import { noise } from "@chainsafe/libp2p-noise"
-import { yamux } from "@chainsafe/libp2p-yamux"
+import { noise } from "@libp2p/noise"
+import { yamux } from "@libp2p/yamux"
 import { privateKeyFromRaw, publicKeyFromRaw } from "@libp2p/crypto/keys"
 import type { Connection, Libp2p, MessageStream, PrivateKey } from "@libp2p/interface"
 import { peerIdFromPublicKey } from "@libp2p/peer-id"
@@ -164,7 +164,7 @@ function limitConnections(node: Libp2p, connection: Connection): void {
 
 /**
  * Joins small writes into one. Noise writes the length (two bytes) and the ciphertext separately
- * (libp2p-noise 17.0.0), and TCP sends each write as a packet. That would cost two system calls,
+ * (@libp2p/noise 17.0.3), and TCP sends each write as a packet. That would cost two system calls,
  * and wake the peer twice for every message.
  */
 function withJoinedWrites(encrypter: EncrypterFactory): EncrypterFactory {

@@ -9,7 +9,7 @@
 
 import { hash, randomBytes } from "node:crypto"
 
-import { type ICryptoInterface, type KeyPair, pureJsCrypto } from "@chainsafe/libp2p-noise"
+import { type ICryptoInterface, type KeyPair, pureJsCrypto } from "@libp2p/noise"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { decrypt, encrypt, KEY_BYTES, NONCE_BYTES } from "../crypto/aead.ts"

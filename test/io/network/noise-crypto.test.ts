@@ -2,7 +2,7 @@
 
 import crypto, { randomBytes } from "node:crypto"
 
-import { pureJsCrypto as reference } from "@chainsafe/libp2p-noise"
+import { pureJsCrypto as reference } from "@libp2p/noise"
 import { describe, expect, test } from "vitest"
 
 import { noiseCrypto } from "../../../src/io/network/noise-crypto.ts"

@@ -1,0 +1,5 @@
+/** The version of the checkout's own Node. */
+export const PINNED: string
+
+/** Returns the path of the checkout's own Node, if npm has installed one for this system. */
+export function ownNode(): string | undefined
