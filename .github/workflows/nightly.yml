@@ -15,7 +15,7 @@ jobs:
         with: { fetch-depth: 0 }
       # The checkout belongs to another user than the container's. The tests have their own home, so the setting is system-wide.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: { init-shell: none }
       - run: .ci/install-programs
       # A missing program fails the run, instead of skipping its tests.
