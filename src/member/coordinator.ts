@@ -198,7 +198,6 @@ function commandsOf(
   const { configured, handOut, makeTicket, setUpStorage, worker } = options
   const { context, membership, replicatedLog } = member
   const { peers, proposals, runner, snapshots, stateMachine, views } = replicatedLog.parts
-  const { clock, self } = context
   const { loginRunner } = member.login
   const { previousTokens } = snapshots
   const { rejoin } = membership
@@ -217,7 +216,7 @@ function commandsOf(
     server: context.server,
     setUpStorage,
     stateMachine,
-    takeOver: new TakeOverCommand({ clock, loginRunner, previousTokens, rejoin, self, views }),
+    takeOver: new TakeOverCommand({ ...context, loginRunner, previousTokens, rejoin, views }),
     views,
     worker,
   })

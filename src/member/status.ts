@@ -297,6 +297,8 @@ export class StatusReport {
     const isCurrent = hasAppliedTerm || (isLoggingOut && !replicatedLog.isStarting)
     const policy = stateMachine.planned().provider?.settings.replayPolicy
     const view = this.#view()
+    const ownTakeoverFromMs = view.planner.ownTakeoverFromMs(view.at)
+    const mayTakeOver = ownTakeoverFromMs !== null && !login.loginRunner.isBehindStorage
     return {
       ...loginStage(view),
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
@@ -306,7 +308,7 @@ export class StatusReport {
       isElectingThroughStorage: this.#isElectingThroughStorage(),
       electionEndsMs: view.at.wall + replicatedLog.electionLeftMs,
       holderWillResend: this.#holderWillResend(view),
-      ownTakeoverFromMs: view.planner.ownTakeoverFromMs(view.at),
+      ownTakeoverFromMs: mayTakeOver ? ownTakeoverFromMs : null,
       endedOnDisk: () => this.#endedOnDisk(),
       caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
       stopped: run.hasStopped,

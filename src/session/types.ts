@@ -253,7 +253,9 @@ export interface Session {
    *   the reason, and the member that may have used the token. `hopeless`: there is no login left
    *   to refresh.
    * @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the last preview
-   *   didn't show, or a refresh of which this member learns only now. Nothing is sent then.
+   *   didn't show, or a refresh of which this member learns only now. `NO_QUORUM`, also for a
+   *   preview, if the storage witness shows that another device has refreshed, and this one can't
+   *   get the new token yet. Nothing is sent then.
    */
   takeOver(options?: { readonly preview?: boolean | undefined }): Promise<TakeOverPreview>
   /**

@@ -3,7 +3,6 @@
 
 import { describe, expect, test } from "vitest"
 
-import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { type DevicesOptions, HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS } from "../../src/core/refresh/timings.ts"
 import { advise } from "../../src/core/status/advice.ts"
@@ -201,56 +200,43 @@ test("the failure of a read from before the network's return doesn't count", asy
   expect(apart.harm).toEqual([])
 })
 
-describe("a device that has read entries which it lacks", () => {
-  /** The storage has followed the other device, so this one needs an election to get them. */
-  async function behind(
-    options: Partial<DevicesOptions> = {},
-  ): Promise<{ apart: Apart; follower: Device }> {
-    const apart = await expired(options)
-    const { desk, home, laptop } = apart
-    await apart.meet()
-    expect(await apart.getsToken(desk)).toBe(true)
-    const deskLeads = desk.status().leader === desk.member.id
-    const [leader, follower] = deskLeads ? [desk, laptop] : [laptop, desk]
-    apart.off(follower)
-    await home.getToken(leader, { mode: "force" })
-    await home.runFor(MINUTE_MS)
-    apart.off(leader)
+describe("an eager device that has read entries which it lacks", () => {
+  const paired = async (): Promise<Apart> =>
+    new Apart(
+      await Scenario.withDevices({ fallback: "eager", hasStorageWitness: true, invited: ["full"] }),
+    )
+
+  test("waits for them if the storage's writes are slow", async () => {
+    const apart = await paired()
+    await apart.leaveLaptopBehind()
+    apart.storage.writeMs = 12_000
+    await apart.on(apart.laptop)
+
+    expect(await apart.getsToken(apart.laptop, 2 * MINUTE_MS)).toBe(true)
+    expect(apart.harm).toEqual([])
+  })
+
+  test("goes on after 25 s if they show only another member's lock", async () => {
+    const apart = await paired()
+    const { desk, home, laptop, storage } = apart
+    const { counts } = home.world.server
+    await apart.meetUnderDesk()
+    apart.off(laptop)
+    home.world.setRoute({ requestLost: 1 })
+    desk.application.session.getToken({ mode: "force" }).catch(() => {})
+    await home.runFor(10_000)
+    expect(desk.status().holder).toBe(desk.member.id)
+    apart.off(desk)
+    home.world.setRoute({ requestLost: 0 })
     await home.runFor(2 * HOUR_MS)
-    return { apart, follower }
-  }
-
-  test("waits for them before an eager refresh if the storage's writes are slow", async () => {
-    const { apart, follower } = await behind({ fallback: "eager" })
-    apart.storage.writeMs = 12_000
-    await apart.on(follower)
-
-    expect(await apart.getsToken(follower, 2 * MINUTE_MS)).toBe(true)
-    expect(apart.harm).toEqual([])
-  })
-
-  test("waits for them before a takeover too", async () => {
-    const { apart, follower } = await behind()
-    apart.storage.writeMs = 12_000
-    await apart.on(follower)
-
-    await apart.run(follower, "take-over", { preview: false })
-
-    expect(await apart.getsToken(follower, 2 * MINUTE_MS)).toBe(true)
-    expect(apart.harm).toEqual([])
-  })
-
-  test("goes on without them after 25 s", async () => {
-    const { apart, follower } = await behind({ fallback: "eager" })
-    const { counts } = apart.home.world.server
     const { posts } = counts
-    apart.storage.writeMs = HOUR_MS
-    await apart.on(follower)
-    follower.application.session.getToken({ timeoutMs: 2 * MINUTE_MS }).catch(() => {})
+    storage.writeMs = HOUR_MS
+    await apart.on(laptop)
+    laptop.application.session.getToken({ timeoutMs: 2 * MINUTE_MS }).catch(() => {})
 
-    await apart.home.runFor(CONFIRM_REQUIRED_MS)
+    await home.runFor(CONFIRM_REQUIRED_MS)
     expect(counts.posts).toBe(posts)
-    await apart.home.runFor(CONFIRM_OPTIONAL_MS)
+    await home.runFor(CONFIRM_OPTIONAL_MS)
     expect(counts.posts).toBe(posts + 1)
   })
 })

@@ -12,6 +12,8 @@ import { unreached } from "../../cluster/simulate/story/reach.ts"
 import { runSeed } from "../../cluster/simulate/story/story.ts"
 import { type Counts, observerWith } from "../../cluster/simulate/story/tally.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
+import { StorageError } from "../../src/core/ports/witness-storage.ts"
+import { Apart } from "./storage-household.ts"
 
 const repeat = (seed: number, isMixed = false): string =>
   `npm run simulate -- --replay ${seed}${isMixed ? " --mixed" : ""}`
@@ -46,12 +48,23 @@ async function loseQuorumBeforeResend(): Promise<Counts> {
   return observer.reached
 }
 
+/** Reaches the verdict `spent-in-storage`, which needs a storage witness. */
+async function readNewerPairInStorage(): Promise<Counts> {
+  const observer = observerWith()
+  const options = { fallback: "eager", hasStorageWitness: true, observer } as const
+  const apart = new Apart(await Scenario.withDevices({ ...options, invited: ["full"] }))
+  await apart.leaveLaptopBehind()
+  apart.storage.refusal = (call) => (call === "write" ? new StorageError("denied") : null)
+  await apart.visits(apart.laptop)
+  return observer.reached
+}
+
 test(
   "60 seeds keep every rule, and reach every verdict, entry and cause",
   { tags: "long" },
   async () => {
     const { broken, coverage } = await simulated(60, false, 101)
-    const rare = await loseQuorumBeforeResend()
+    const rare = { ...(await loseQuorumBeforeResend()), ...(await readNewerPairInStorage()) }
 
     expect(broken).toEqual([])
     expect(unreached({ ...coverage.reached, ...rare })).toEqual([])

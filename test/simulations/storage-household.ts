@@ -88,6 +88,27 @@ export class Apart {
     await this.home.runFor(60_000)
   }
 
+  /**
+   * Both devices are on, and the storage follows the desk. Without the desk, the laptop then gets
+   * later entries only after an election, which takes a write.
+   */
+  async meetUnderDesk(): Promise<void> {
+    await this.open(this.desk)
+    await this.getsToken(this.desk)
+    await this.meet()
+    if (this.desk.status().leader !== this.desk.member.id) throw new Error("the desk doesn't lead")
+  }
+
+  /** The desk refreshes while the laptop is off. Then both are off until the token has expired. */
+  async leaveLaptopBehind(): Promise<void> {
+    await this.meetUnderDesk()
+    this.off(this.laptop)
+    await this.home.getToken(this.desk, { mode: "force" })
+    await this.home.runFor(60_000)
+    this.part()
+    await this.home.runFor(2 * HOUR_MS)
+  }
+
   part(): void {
     for (const device of this.home.devices) {
       device.place = `place ${device.member.at}`

@@ -20,6 +20,7 @@ const VERDICTS: Readonly<Record<SendVerdict, true>> = {
   "already-rejected": true,
   "maybe-spent": true,
   "spent-by-peer": true,
+  "spent-in-storage": true,
 }
 
 const ENTRIES: Readonly<Record<LogEntry["type"], true>> = {

@@ -76,6 +76,10 @@ export class SimulatedStorage {
   readonly #witnesses = new Map<MemberId, SimulatedMember>()
   /** When each member's last failed or slow call ended. Absent if it doesn't use this storage. */
   readonly #troubleMs = new Map<SimulatedMember, number>()
+  /** The object that each member's process has read last, unless it has written another since. */
+  readonly #read = new Map<SimulatedMember, StoredObject>()
+  /** The objects that each member has accepted, and so could open. */
+  readonly #loaded = new Map<SimulatedMember, StoredObject | undefined>()
 
   constructor(world: ProfileWorld, newProfile: () => SimulatedMember) {
     this.#world = world
@@ -88,6 +92,12 @@ export class SimulatedStorage {
     return !isCutOff && (this.#troubleMs.get(member) ?? Infinity) < sinceMs
   }
 
+  /** Returns the object that the member's process certainly knows, and has seen nothing after. */
+  knownTo(member: SimulatedMember): WitnessObject | undefined {
+    const read = this.#read.get(member)
+    return read === this.#loaded.get(member) ? read?.image : undefined
+  }
+
   #isCutOff(member: SimulatedMember): boolean {
     return member.offline || this.unreachableFrom.has(member)
   }
@@ -95,6 +105,8 @@ export class SimulatedStorage {
   /** Returns the options with which the member runs the witness. */
   extend(member: SimulatedMember, options: ClusterCoordinatorOptions): ClusterCoordinatorOptions {
     this.#troubleMs.delete(member)
+    this.#read.delete(member)
+    this.#loaded.delete(member)
     if (!this.isConfigured(member)) return options
     if (this.wantsVote(member)) writeNote(options.storage, { wantsVote: true })
     const place = this.haveOtherUrl.has(member) ? "elsewhere" : "object"
@@ -138,14 +150,21 @@ export class SimulatedStorage {
     return {
       read: () => {
         this.counts.reads += 1
-        return this.#call(member, "read", options.clock, () => this[place])
+        const reading = this.#call(member, "read", options.clock, () => this[place])
+        const received = (found: StoredObject | null): unknown =>
+          found && this.#read.set(member, found)
+        reading.then(received, () => {})
+        return reading
       },
       swap: (from, bytes) => {
         this.counts.writes += 1
         this.#world.watch.bytes(bytes)
-        return this.#call(member, "write", options.clock, () =>
+        const writing = this.#call(member, "write", options.clock, () =>
           this.#swap(place, from, bytes, options),
         )
+        const received = (revision: string | null): unknown => revision && this.#read.delete(member)
+        writing.then(received, () => {})
+        return writing
       },
     }
   }
@@ -224,6 +243,10 @@ export class SimulatedStorage {
       start: (handlers) =>
         transport.start({
           ...handlers,
+          peer: (id, isUp, program) => {
+            if (isUp && isStorageWitness(id)) this.#loaded.set(member, this.#read.get(member))
+            handlers.peer(id, isUp, program)
+          },
           message: (from, message) => {
             const witness = this.#witnesses.get(from)
             if (witness !== undefined && member.running) watch.message(witness, member, message)

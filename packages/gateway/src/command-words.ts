@@ -17,6 +17,7 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   "status().members": "`quorate devices`",
   'getToken({ mode: "force" })': "`quorate token --force`",
   "takeOver()": "`quorate takeover`",
+  "recover()": "`quorate recover`",
   "setProvider()": "`quorate init`",
   "invite()": "`quorate invite`",
   "invite({ dial })": "`quorate invite --dial HOST:PORT`",

@@ -8,11 +8,13 @@ import { QuorateError, quote } from "../../core/base/errors.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import { findMemberById } from "../../core/refresh/state/members.ts"
 import type { ClusterState, LockNumber, MemberId, TokenPair } from "../../core/refresh/types.ts"
+import { describeStorageProblem, STORAGE_EN } from "../../core/status/storage-texts.ts"
 import type { TakeOverPreview } from "../../core/status/takeover-risk.ts"
 import type { LoginRunner } from "./login-runner.ts"
 import type { Rejoin } from "../membership/rejoin.ts"
 import type { LogViews } from "../raft/views.ts"
 import type { PreviousTokens } from "../state/previous-tokens.ts"
+import type { StorageWitnessLink } from "../types.ts"
 
 export interface TakeOverOptions {
   readonly clock: Clock
@@ -20,6 +22,7 @@ export interface TakeOverOptions {
   readonly previousTokens: PreviousTokens
   readonly rejoin: Rejoin
   readonly self: MemberId
+  readonly storageWitness: StorageWitnessLink | undefined
   readonly views: LogViews
 }
 
@@ -49,17 +52,20 @@ export class TakeOverCommand {
     this.#options = options
   }
 
+  /** @throws QuorateError `NO_QUORUM` if the storage witness shows that the token has been used. */
   async preview(): Promise<TakeOverPreview> {
     const { clock, views } = this.#options
     await views.retryStorage()
     const { risk } = await this.#confirmAndAssess()
+    if (risk.type !== "hopeless") this.#throwIfBehindStorage()
     const lock = views.applied.lock?.number ?? null
     this.#preview = { lock, isSafe: risk.type === "safe", untilMs: clock.nowMs() + PREVIEW_MS }
     return risk
   }
 
   /**
-   * @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the user hasn't seen.
+   * @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the user hasn't seen,
+   *   and as the preview does.
    */
   async consent(): Promise<TakeOverPreview> {
     const { loginRunner, rejoin, self, views } = this.#options
@@ -67,6 +73,7 @@ export class TakeOverCommand {
     const seen = this.#takePreview() ?? { lock: before.lock?.number ?? null, isSafe: false }
     const { previous, risk } = await this.#assessAgain(seen)
     if (risk.type === "hopeless") return risk
+    this.#throwIfBehindStorage()
     if (rejoin.waitsToRejoin) {
       const message =
         "this device is still checking with the others whether its files are up to date"
@@ -83,6 +90,13 @@ export class TakeOverCommand {
     if (hasNewPair) loginRunner.used()
     else loginRunner.decide({ type: "consent", isSafe: risk.type === "safe", previous })
     return risk
+  }
+
+  /** Only explains. The gate refuses the request in any case, also if the news comes later. */
+  #throwIfBehindStorage(): void {
+    const { loginRunner, storageWitness } = this.#options
+    if (storageWitness !== undefined && loginRunner.isBehindStorage)
+      throw behindStorage(storageWitness)
   }
 
   /** After a safe preview the user has accepted no risk, so this waits briefly for the quorum. */
@@ -135,6 +149,17 @@ function unseenLock(state: ClusterState, holder: MemberId): QuorateError {
   const name = quote(findMemberById(state, holder)?.name ?? holder)
   const message = `nothing was sent, because it has turned out that ${name} has begun a refresh`
   return new QuorateError("HOLDS_TURN", "refused", message, ASK_AGAIN)
+}
+
+function behindStorage({ detail, state, writeFailure }: StorageWitnessLink): QuorateError {
+  const problem = writeFailure?.problem ?? state ?? "ok"
+  const [cause, fix] =
+    problem === "ok" || problem === "pending"
+      ? ["it is slow, or this device has no vote", "wait a moment, or start another device"]
+      : describeStorageProblem(problem, STORAGE_EN, detail)
+  const message = `nothing was sent, because another device has refreshed or ended the login, and this one can't get the result from the storage witness: ${cause}${detail ? ` (${detail})` : ""}`
+  const hint = `${fix}. If the storage and the other devices are permanently lost, call \`recover()\``
+  return new QuorateError("NO_QUORUM", "retryable", message, { hint })
 }
 
 function otherRisk(because: string): QuorateError {

@@ -62,6 +62,8 @@ export interface SendGate {
   readonly confirm: (withinMs: number, behindMs?: number) => Promise<Confirmation>
   readonly fallback: Fallback
   readonly peerCheck: PeerKnowledge
+  /** See `StorageWitnessLink.hasReplaced`. */
+  readonly isReplacedInStorage: (pair: TokenPair) => boolean
   readonly oldDisk: RestoredDisk
   readonly stateMachine: StateMachine
   /** Its journal has this member's earlier requests. */
@@ -210,7 +212,7 @@ function askQuorum({ confirm }: SendGate, state: SendState, leftMs: number): Pro
   // The rest of a grace window is kept for the peers and the request.
   if (state.isInWindow) return confirm(Math.min(leftMs / 3, CONFIRM_OPTIONAL_MS))
   if (needsQuorum(state)) return confirm(CONFIRM_REQUIRED_MS)
-  // The storage's entries that this member hasn't applied may say that the token has been used.
+  // The storage's entries that this member hasn't applied may bring a newer pair, or another's lock.
   return confirm(CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS)
 }
 
@@ -271,6 +273,7 @@ function stateOf<Result>(
     isPaused: attempt.isPaused() || leftMs < 0 || isTooEarly,
     journal: journalState(gate, attempt, history),
     peers: peerCheck.knowledge(pair, lock !== null, inquiry),
+    isReplacedInStorage: () => gate.isReplacedInStorage(pair),
   }
 }
 

@@ -27,6 +27,7 @@ import {
   type Refusal,
   sendIfAllowed,
   TOO_LATE,
+  UNCONFIRMED,
 } from "./send-gate.ts"
 import type { RefreshSenderOptions } from "./send.ts"
 
@@ -127,6 +128,8 @@ export class OfflineSender {
       case "needs-lock":
       case "spent-by-peer":
         return ended({ type: "unsent", cause: TOO_LATE })
+      case "spent-in-storage":
+        return ended({ type: "unsent", cause: UNCONFIRMED })
     }
   }
 

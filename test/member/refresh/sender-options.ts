@@ -20,6 +20,7 @@ export function senderOptions(
     fallback: "proof",
     hasLeader: () => false,
     hasStandby: () => false,
+    isReplacedInStorage: () => false,
     isLoggedOut: () => false,
     isOver: () => false,
     oldDisk: { holds: () => false },

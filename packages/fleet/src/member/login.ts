@@ -141,9 +141,10 @@ export class FleetLogin implements Coordinator, LoginOwner {
       server,
       stateMachine,
       worker: this.#worker,
-      // A fleet is a single member, so it has no peers to ask or to write to.
+      // A fleet is a single member, so it has no peers or witness to ask or to write to.
       members: undefined,
       peerCheck: { knowledge: () => "nothing-newer", ask: () => Promise.resolve(null) },
+      isReplacedInStorage: () => false,
       peers: null,
       transport: { send: () => {} },
       // It has no profile: no disk is restored, and a logout is only written to the record.

@@ -59,6 +59,11 @@ export interface SendState {
    * `open-request`: a peer has sent this token without the lock, and waits for the response.
    */
   readonly peers: "unasked" | "newer-pair" | "open-request" | "nothing-newer"
+  /**
+   * True if the storage witness has shown a later pair, which this member hasn't applied. Finding
+   * that out means applying the storage's log, so an ordinary refresh doesn't ask.
+   */
+  readonly isReplacedInStorage: () => boolean
 }
 
 /** What this member's journal says about earlier requests with the same token. */
@@ -88,6 +93,7 @@ export type SendVerdict =
   | "already-rejected"
   | "maybe-spent"
   | "spent-by-peer"
+  | "spent-in-storage"
 
 /** The first rule that applies decides. */
 export function maySend(state: SendState): SendVerdict {
@@ -110,6 +116,7 @@ export function maySend(state: SendState): SendVerdict {
   if (policy === "multi-use") return "send"
   if (state.quorum === "unasked" && !toleratesReplay(policy)) return "ask-quorum"
   if (state.quorum === "unreachable" && needsQuorum(state)) return "needs-lock"
+  if (!followsLog(state) && state.isReplacedInStorage()) return "spent-in-storage"
   if (peers === "unasked") return "ask-peers"
   return peers === "nothing-newer" ? "send" : "spent-by-peer"
 }
@@ -117,6 +124,11 @@ export function maySend(state: SendState): SendVerdict {
 /** Since the last request, another member may have taken the lock over and used the token. */
 export function needsQuorum({ hasConsent, isInWindow, lock }: SendState): boolean {
   return lock === "resend" && !hasConsent && !isInWindow
+}
+
+/** Such a request needs no second opinion. The storage may have entries that were never committed. */
+function followsLog({ hasConsent, lock, quorum }: SendState): boolean {
+  return lock !== "none" && !hasConsent && quorum !== "unreachable"
 }
 
 function mayBypassLock(state: SendState): boolean {

@@ -1,0 +1,23 @@
+/** The log in the object of the storage witness, as this device has last read or written it. */
+
+import { tryOrNull } from "../../core/base/errors.ts"
+import type { PersistedState } from "../../core/raft/types.ts"
+import { isReplacedIn, type StoredState } from "../../core/refresh/state/stored-use.ts"
+import type { TokenPair } from "../../core/refresh/types.ts"
+import type { LogViews } from "../raft/views.ts"
+
+export class KnownLog {
+  readonly disk: PersistedState
+  /** Undefined until it is needed. Null if this program can't apply the log. */
+  #state: StoredState | null | undefined
+
+  constructor(disk: PersistedState) {
+    this.disk = disk
+  }
+
+  /** See `isReplacedIn`. */
+  hasReplaced(pair: TokenPair, views: LogViews): boolean {
+    if (this.#state === undefined) this.#state = tryOrNull(() => views.written(this.disk).state)
+    return this.#state !== null && isReplacedIn(this.#state, pair, views.applied.incarnation ?? 0)
+  }
+}
