@@ -119,7 +119,40 @@ test("a probe without a response lets the resend go", async () => {
 
   await cluster.runFor(10_000)
 
-  expect(times).toEqual(about([0, 5]))
+  expect(times).toEqual(about([0, 7]))
+})
+
+test("a gateway error that takes four seconds still postpones the resend", async () => {
+  const { cluster, times } = await during({ status: 503 }, DOWN)
+  await cluster.runFor(1_000)
+  cluster.world.setRoute({ connectMs: 4_000 })
+
+  await wait(cluster, 0, 60)
+
+  expect(times).toHaveLength(1)
+})
+
+test("a rate limit of one request a second has room for the resend after its probe", async () => {
+  const { cluster, probes, times } = await during({ status: 502 })
+
+  await cluster.runFor(30_000)
+
+  expect(probes).toHaveLength(2)
+  const pauses = probes.map((time, at) => times[at + 1]! - time)
+  expect(pauses.filter((pause) => pause <= 1 || pause > 1.5)).toEqual([])
+})
+
+test("the pause after a probe ends at the probes' limit", async () => {
+  const { cluster, probes, times } = await during({ status: 502, retryAfterSeconds: 40 }, DOWN)
+  await wait(cluster, 0, 30)
+  cluster.world.server.setFaults({ outage: { status: 502, retryAfterSeconds: 69 } })
+  await wait(cluster, 0, 60)
+  cluster.world.server.setFaults({ outage: null })
+
+  await wait(cluster, 0, 50)
+
+  expect(probes).toEqual(about([60, 129]))
+  expect(times[1]! - probes[1]!).toBeLessThan(1)
 })
 
 test("the failure's Retry-After holds for the probe, and so does the probe's own", async () => {

@@ -15,7 +15,11 @@ import type {
   LocalFallbackOutcome,
   Postponement,
 } from "../../core/refresh/planner/types.ts"
-import { postponementOf, PROBE_TIMEOUT_MS } from "../../core/refresh/planner/resend-probe.ts"
+import {
+  AFTER_PROBE_MS,
+  postponementOf,
+  PROBE_TIMEOUT_MS,
+} from "../../core/refresh/planner/resend-probe.ts"
 import { usesHybridWraps } from "../../core/refresh/state/token-keys.ts"
 import { causeForDisplay } from "../../core/refresh/failure.ts"
 import {
@@ -383,14 +387,22 @@ export class EffectRunner {
   /** @param untilMs the uptime from which the resend isn't postponed any more. */
   async #probe(untilMs: number): Promise<Postponement | null> {
     const { clock, sender } = this.#options
-    const limitMs = Math.min(untilMs - clock.uptimeMs(), PROBE_TIMEOUT_MS)
-    if (limitMs <= 0) return null
+    const upTo = (ms: number): number => Math.min(untilMs - clock.uptimeMs(), ms)
+    if (upTo(PROBE_TIMEOUT_MS) <= 0) return null
     const probe = new AbortController()
+    const stopped = new Promise((resolve) => probe.signal.addEventListener("abort", resolve))
     this.#connecting.add(probe)
-    const response = await withTimeoutOrNull(clock, limitMs, sender.probe(probe.signal))
+    const response = await withTimeoutOrNull(
+      clock,
+      upTo(PROBE_TIMEOUT_MS),
+      sender.probe(probe.signal),
+    )
+    const postponement = postponementOf(response, clock.wallMs())
+    if (response !== null && postponement === null)
+      await withTimeoutOrNull(clock, upTo(AFTER_PROBE_MS), stopped)
     this.#connecting.delete(probe)
     probe.abort()
-    return postponementOf(response, clock.wallMs())
+    return postponement
   }
 
   async #sendOffline(pair: TokenPair, consent: boolean): Promise<void> {

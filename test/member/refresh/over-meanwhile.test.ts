@@ -1,5 +1,7 @@
-import { expect, test } from "vitest"
+import { expect, test, vi } from "vitest"
 
+import { EffectRunner } from "../../../src/member/refresh/run-effects.ts"
+import type { SendConditions } from "../../../src/member/refresh/send-gate.ts"
 import { OfflineSender } from "../../../src/member/refresh/send-offline.ts"
 import { RefreshSender } from "../../../src/member/refresh/send.ts"
 import { senderOptions } from "./sender-options.ts"
@@ -74,4 +76,21 @@ test("a member that is closed during a probe opens no further connection", async
   })
 
   expect(result).toEqual({ type: "unsent", cause: "too_late" })
+})
+
+test("a member that is closed after a probe keeps no timer for the pause", async () => {
+  const timers = new Set<number>()
+  const timer = (atMs: number) => (timers.add(atMs), () => timers.delete(atMs))
+  const sender = {
+    probe: () => Promise.resolve({ status: 405, headers: [] }),
+    send: (_: unknown, { probe }: SendConditions) => probe?.().then(() => new Promise(() => {})),
+  }
+  const clock = { nowMs: () => 0, timer, uptimeMs: () => 0, wallMs: () => 0 }
+  const runner = new EffectRunner({ clock, sender, stateMachine: { state: {} } } as never)
+  runner.perform({ type: "spend", consent: false, lock: {} as never, probeForMs: 130_000 })
+  await vi.waitFor(() => expect([...timers]).toEqual([1_100]))
+
+  runner.stop()
+
+  await vi.waitFor(() => expect([...timers]).toEqual([]))
 })

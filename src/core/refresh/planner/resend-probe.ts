@@ -23,8 +23,16 @@ import type { Postponement } from "./types.ts"
 export const PROBING_MS = 130_000
 /** For the common grace period of 30 s, the probe is repeated often even if no caller waits. */
 const URGENT_MS = 30_000
-/** A probe without a response by then lets the resend go, in ms. */
-export const PROBE_TIMEOUT_MS = 3_000
+/**
+ * A probe without a response by then lets the resend go, in ms. With its default retries, HAProxy
+ * takes just over 3 s to respond with a 503.
+ */
+export const PROBE_TIMEOUT_MS = 5_000
+/**
+ * The time between a probe's response and the resend, in ms. A rate limit counts the probe too, and
+ * nginx's `limit_req` without a burst rejects a second request within its interval, often a second.
+ */
+export const AFTER_PROBE_MS = 1_100
 
 /** Returns null if the resend goes ahead. */
 export function postponementOf(
