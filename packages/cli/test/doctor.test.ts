@@ -193,6 +193,37 @@ test.for([
   expect(found.map(({ detail }) => detail)).toEqual(story.warnings)
 })
 
+test.for([
+  ["an issuer", 405, "ok"],
+  ["an issuer", 502, "warn"],
+  ["a token endpoint", 405, "ok"],
+  ["a token endpoint", 503, "warn"],
+] as const)(
+  "`doctor` with %s reports a HEAD that gets %i as %s",
+  async ([given, status, result]) => {
+    const mock = await mockedServer(() => [status, {}])
+    const endpoint = { issuer: null, tokenEndpoint: `${mock.issuer}/token` }
+    const headers = [["x-route", "eu"] as const, ["Authorization", "Basic c2VjcmV0"] as const]
+
+    const settings = settingsOf(mock, given === "an issuer" ? {} : endpoint)
+    const [server] = await checkServer(settings, { headers })
+
+    expect(server).toMatchObject({ name: "server", result })
+    expect(/only after 130 s.*cost the login/.test(server?.hint ?? "")).toBe(result === "warn")
+    expect(mock.asked).toMatchObject([{ path: "/token", headers: { "x-route": "eu" } }])
+    expect(mock.asked[0]?.headers["authorization"]).toBeUndefined()
+  },
+)
+
+test("`doctor` warns if the metadata names a token endpoint that can't be reached", async () => {
+  const elsewhere = `http://127.0.0.1:${await freePort()}/token`
+  const mock = await mockedServer(undefined, () => ({ token_endpoint: elsewhere }))
+
+  const [server] = await checkServer(settingsOf(mock))
+
+  expect(server).toMatchObject({ result: "warn", detail: expect.stringContaining("ECONNREFUSED") })
+})
+
 test("`doctor` hides the query of a token endpoint, whether that responds or not", async () => {
   const mock = await mockedServer()
 

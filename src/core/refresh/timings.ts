@@ -59,3 +59,9 @@ export const CONFIRM_OPTIONAL_MS = 10_000
 export const RESEND_ASK_MS_MAX = 1_000
 /** How long a resend may be delayed that is due at the last usable moment of a grace window. */
 export const RESEND_DELAY_MS_MAX = 2_000
+
+/**
+ * No probe postpones a resend beyond this time after the first failure, in ms. That leaves the
+ * resend 20 s, before the members of all releases advise a takeover, which would race it.
+ */
+export const PROBING_MS = 130_000

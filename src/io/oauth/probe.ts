@@ -7,10 +7,15 @@
 import { type ClockOffset, clockOffsetOf } from "../../core/oauth/answers/headers.ts"
 import { QuorateError } from "../../core/base/errors.ts"
 import { quoteUrl } from "../../core/base/shown-url.ts"
-import type { Exchange, ProviderSettings, RequestFormat } from "../../core/oauth/types.ts"
+import type {
+  Exchange,
+  ProbeResponse,
+  ProviderSettings,
+  RequestFormat,
+} from "../../core/oauth/types.ts"
 import { errorCodeFor, discover, hintForErrorCode, type ServerMetadata } from "./metadata.ts"
-import { sendSmallRequest } from "../http/small-request.ts"
 import { withConnectionHint } from "../http/proxy.ts"
+import { sendProbe } from "./try-connection.ts"
 
 interface ServerReport {
   /** Null if the server has no metadata, and the token endpoint was configured instead. */
@@ -18,6 +23,8 @@ interface ServerReport {
   readonly tokenEndpoint: string
   /** Null if no response contained the time. */
   readonly clock: ClockOffset | null
+  /** The status with which the token endpoint responds to a resend's probe, or why it doesn't. */
+  readonly probe: number | QuorateError
 }
 
 /**
@@ -34,24 +41,34 @@ export async function probeServer(
   const seen = (response: Response, startedAtMs: number): void => {
     clock = clockOffsetFromResponse(response, startedAtMs) ?? clock
   }
+  const send = async (url: string): Promise<ServerReport["probe"]> => {
+    const startedAtMs = Date.now()
+    try {
+      const response = await sendProbe(url, AbortSignal.timeout(timeoutMs), format)
+      clock = clockOffsetOf(exchangeOf(response, startedAtMs)) ?? clock
+      return response.status
+    } catch (error) {
+      return unreachableError(url, error)
+    }
+  }
   if (tokenEndpoint === null) {
     const metadata = await discover(issuer ?? "", { format, timeoutMs, seen })
-    return { metadata, tokenEndpoint: metadata.tokenEndpoint, clock }
+    const probe = await send(metadata.tokenEndpoint)
+    return { clock, metadata, probe, tokenEndpoint: metadata.tokenEndpoint }
   }
-  try {
-    const startedAtMs = Date.now()
-    const signal = AbortSignal.timeout(timeoutMs)
-    seen(await sendSmallRequest(tokenEndpoint, {}, signal, { method: "HEAD" }), startedAtMs)
-  } catch (error) {
-    const code = errorCodeFor(error)
-    const message = `the token endpoint ${quoteUrl(tokenEndpoint)} cannot be reached (${code})`
-    const hint = hintForErrorCode(code) ?? withConnectionHint("Check the network.", code)
-    throw new QuorateError("DISCOVERY_FAILED", "retryable", message, { hint, statusCause: code })
-  }
+  const probe = await send(tokenEndpoint)
+  if (typeof probe !== "number") throw probe
   // Ignore missing metadata, because that may be the reason why the token endpoint was configured.
   const metadata =
     issuer === null ? null : await discover(issuer, { format, timeoutMs }).catch(() => null)
-  return { metadata, tokenEndpoint, clock }
+  return { clock, metadata, probe, tokenEndpoint }
+}
+
+function unreachableError(tokenEndpoint: string, error: unknown): QuorateError {
+  const code = errorCodeFor(error)
+  const message = `the token endpoint ${quoteUrl(tokenEndpoint)} cannot be reached (${code})`
+  const hint = hintForErrorCode(code) ?? withConnectionHint("Check the network.", code)
+  return new QuorateError("DISCOVERY_FAILED", "retryable", message, { hint, statusCause: code })
 }
 
 /**
@@ -65,7 +82,7 @@ export function clockOffsetFromResponse(
   return clockOffsetOf(exchangeOf(response, startedAtMs))
 }
 
-function exchangeOf({ headers, status }: Response, startedAtMs: number): Exchange {
+function exchangeOf({ headers, status }: ProbeResponse | Response, startedAtMs: number): Exchange {
   return {
     startedAtMs,
     finishedAtMs: Date.now(),
@@ -88,7 +105,7 @@ export async function requestServerTime(
 ): Promise<Exchange | null> {
   const signal = AbortSignal.timeout(timeoutMs)
   let found: Exchange | null = null
-  const seen = (response: Response, startedAtMs: number): void => {
+  const seen = (response: ProbeResponse | Response, startedAtMs: number): void => {
     const exchange = exchangeOf(response, startedAtMs)
     if (clockOffsetOf(exchange) !== null) found = exchange
   }
@@ -98,7 +115,7 @@ export async function requestServerTime(
   // The metadata may come from a cache, and then it says nothing about the time.
   if (found !== null || endpoint === undefined || signal.aborted) return found
   const startedAtMs = Date.now()
-  const answer = await sendSmallRequest(endpoint, {}, signal, { method: "HEAD" }).catch(() => null)
+  const answer = await sendProbe(endpoint, signal, format).catch(() => null)
   if (answer !== null) seen(answer, startedAtMs)
   return found
 }

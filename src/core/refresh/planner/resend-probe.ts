@@ -11,16 +11,12 @@ import { type Random, randomBetween } from "../../base/random.ts"
 import { retryAfterMs } from "../../oauth/answers/headers.ts"
 import { causeOfStatus, isGatewayError } from "../../oauth/answers/http-status.ts"
 import type { ProbeResponse } from "../../oauth/types.ts"
+import { PROBING_MS } from "../timings.ts"
 import type { ClockReadings, RefreshLock } from "../types.ts"
 import { AWAITED_PAUSE_MS, RESEND_RETRY_MS } from "./connection-retry.ts"
 import { backoffMs } from "./retry-times.ts"
 import type { Postponement } from "./types.ts"
 
-/**
- * No probe postpones a resend beyond this time after the first failure, in ms. That leaves the
- * resend 20 s, before the members of all releases advise a takeover, which would race it.
- */
-export const PROBING_MS = 130_000
 /** For the common grace period of 30 s, the probe is repeated often even if no caller waits. */
 const URGENT_MS = 30_000
 /**
