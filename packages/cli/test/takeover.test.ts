@@ -129,24 +129,32 @@ test("after a recovery, the risk is the other devices' refresh and not a lost re
   expect(text).not.toContain("was lost")
 })
 
-test("a takeover waits for a token that follows the longest attempts to reach a quorum", async () => {
-  vi.useFakeTimers()
-  onTestFinished(() => void vi.useRealTimers())
-  const token = { epoch: SETTLED.epoch, generation: SETTLED.generation + 1, expiresAt: Infinity }
-  const afterMs = CONFIRM_OPTIONAL_MS + CONFIRM_REQUIRED_MS + 5_000
-  const session = {
-    status: () => SETTLED,
-    takeOver: async () => ({ type: "risky", because: "no_quorum", holder: null }),
-    subscribe: (listener: (event: unknown) => void) => {
-      setTimeout(() => listener({ type: "token", token }), afterMs)
-      return () => {}
-    },
-  } as unknown as Session
+test.for([
+  ["its own refresh", true],
+  ["another device's", false],
+] as const)(
+  "a takeover waits through the longest search for a quorum, and tells %s",
+  async ([, spent]) => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+    const token = { epoch: SETTLED.epoch, generation: SETTLED.generation + 1, expiresAt: Infinity }
+    const afterMs = CONFIRM_OPTIONAL_MS + CONFIRM_REQUIRED_MS + 5_000
+    const attempt = { type: "attempt", outcome: "granted", cause: null, durationMs: 1 }
+    const events = [...(spent ? [attempt] : []), { type: "token", token }]
+    const session = {
+      status: () => SETTLED,
+      takeOver: async () => ({ type: "risky", because: "no_quorum", holder: null }),
+      subscribe: (listener: (event: unknown) => void) => {
+        setTimeout(() => events.forEach(listener), afterMs)
+        return () => {}
+      },
+    } as unknown as Session
 
-  const [outcome] = await Promise.all([
-    refreshHere(session, never, SETTLED),
-    vi.advanceTimersByTimeAsync(afterMs),
-  ])
+    const [outcome] = await Promise.all([
+      refreshHere(session, never, SETTLED),
+      vi.advanceTimersByTimeAsync(afterMs),
+    ])
 
-  expect(outcome).toEqual({ spent: true, token })
-})
+    expect(outcome).toEqual({ spent, token })
+  },
+)

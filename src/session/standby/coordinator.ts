@@ -243,7 +243,7 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
     if (isGranted && this.#observer.lacksQuorum && !this.#options.shared.status().quorum)
       this.#fallbackRefreshes += 1
     // A failure of the idle login must not end a caller's wait for the other one.
-    if (this.#selector.active === null) this.emit(this.#renumbered(event))
+    if (isGranted || this.#selector.active === null) this.emit(this.#renumbered(event))
   }
 
   #standbyChanged(event: CoordinatorEvent | null): void {
