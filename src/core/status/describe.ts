@@ -310,13 +310,17 @@ export function describePrecaution(
   const here = isChangingVotes(status) ? "finish-votes" : "finish-setup-here"
   const key = type === "finish-setup" && devices.length === 0 ? here : type
   const limit = type === "stay-near" && !mayGetVote(status) ? ` ${texts.noVoteLeft}` : ""
+  const conjunction = type === "meet" || type === "remove-replaced" ? texts.and : texts.or
   return fill(texts.precautions[key] + limit, {
-    device: devices.join(type === "meet" || type === "remove-replaced" ? texts.and : texts.or),
+    device: devices.join(conjunction) || texts.anotherDevice,
   })
 }
 
 function placeholdersOf(status: StageStatus, advice: Advice, texts: PageTexts): Placeholders {
-  return { device: namesIn(status, advice, texts), code: causeInSentence(status.cause) }
+  return {
+    device: namesIn(status, advice, texts) || texts.anotherDevice,
+    code: causeInSentence(status.cause),
+  }
 }
 
 /** Names the devices that the reason is about. */
@@ -328,7 +332,7 @@ function namesIn(status: StageStatus, advice: Advice, texts: PageTexts): string 
   if (holders.length > 0) return holders.join(texts.or)
   if (advice.reason === "no_quorum") return missingNames(status, texts)
   const names = failedElsewhere(status) ? failedNames(status) : devicesOf(advice, "log-in")
-  return names.join(texts.or) || texts.anotherDevice
+  return names.join(texts.or)
 }
 
 function failedElsewhere({ cause }: StageStatus): boolean {

@@ -50,6 +50,7 @@ const EN = {
     noSuccessor: "If {self} closes now, no device can take over",
     vanishes: "If {devices} loses power or its network, refreshes stop until it is back.",
     or: " or ",
+    anotherDevice: "another device",
   },
   /** The end of the sentence `noSuccessor`, for each cause. */
   causes: {
@@ -80,6 +81,7 @@ const ZH: OutlookTexts = {
     noSuccessor: "如果{self}现在关闭，没有设备会接手",
     vanishes: "如果{devices}突然断电或断网，在它恢复之前令牌无法续期。",
     or: " 或 ",
+    anotherDevice: "另一台设备",
   },
   causes: {
     alone: "：它是唯一的设备。",
@@ -114,17 +116,17 @@ export function describeOutlook(
     members
       .filter(({ id }) => ids.includes(id))
       .map(({ name, self }) => (self ? look.self : name))
-      .join(sentences.or)
-  const candidates = members
-    .filter(({ capability, connected, self }) => !self && connected && capability === "full")
-    .map(({ id }) => id)
+      .join(sentences.or) || sentences.anotherDevice
+  const others = members.filter(({ capability, self }) => !self && capability === "full")
+  const present = others.filter(({ connected }) => connected).map(({ id }) => id)
+  // With a storage witness, a successor needn't be connected.
+  const candidates = present.length > 0 ? present : others.map(({ id }) => id)
   const time = from === null ? "" : look.time(from)
   const about = (text: string, ids: readonly MemberId[]): string =>
     fill(text, { self: look.self, devices: named(ids), time })
   // If no device carries on anyway, a power failure changes nothing.
   const atRisk = successors.length === 0 ? [] : irreplaceable
-  // With a storage witness, a successor needn't be connected.
-  const isAnyAbsent = successors.some((id) => !candidates.includes(id))
+  const isAnyAbsent = successors.some((id) => !present.includes(id))
   // Only an orderly exit is sure to leave time for a hand-over.
   const needsHandOver = members.some(({ id, self }) => self && irreplaceable.includes(id))
   const usual = needsHandOver ? sentences.afterHandOver : sentences.successors

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest"
 
+import { OWN_CAUSES } from "../../../src/core/refresh/causes.ts"
 import { describeStage, reasonOf, type StageStatus } from "../../../src/core/status/describe.ts"
 import { stageTexts } from "../../../src/core/status/texts.ts"
 import { STAGES, laptopStatus } from "../refresh/fixtures.ts"
@@ -38,6 +39,22 @@ test.each([
   expect(describeStage({ ...status, standby: undefined }).action).toBe(
     `Open ${names}, or check the network.`,
   )
+})
+
+test("no sentence has an empty device name, even in a status that lists no other device", () => {
+  const marked = JSON.parse(JSON.stringify(stageTexts()).replaceAll("{device}", "<{device}>"))
+  const alone = (stage: StageStatus["stage"], cause: string) => ({
+    ...laptopStatus(stage, cause),
+    members: [],
+  })
+
+  const texts = Object.values(OWN_CAUSES)
+    .flat()
+    .flatMap((cause) => [alone("connecting", cause), alone("relogin", cause)])
+    .map((status) => JSON.stringify(describeStage(status, marked)))
+
+  expect(texts.filter((text) => text.includes("<another device")).length).toBeGreaterThan(0)
+  expect(texts.filter((text) => text.includes("<>"))).toEqual([])
 })
 
 describe("the texts of a stage", () => {

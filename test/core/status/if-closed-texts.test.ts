@@ -53,6 +53,17 @@ test("a device with the deciding vote promises a hand-over only if quorate quits
   expect(describeOutlook(closing("no_signal"), CHINESE).closes).toContain("睡眠")
 })
 
+test.for(["refreshing", "behind", "no_signal", "command"])(
+  "the sentence for %s names a device even if none is connected",
+  (cause) => {
+    const closes = (members: OutlookStatus["members"]) =>
+      describeOutlook({ ...closing(cause), members }, ENGLISH).closes
+
+    expect(closes([MEMBERS[0], { ...MEMBERS[1], connected: false }])).toContain(" desk")
+    expect(closes([MEMBERS[0]])).toContain(" another device")
+  },
+)
+
 test("a successor that may be off isn't said to take over now", () => {
   const status = { ...closing(null), members: [MEMBERS[0], { ...MEMBERS[1], connected: false }] }
 
