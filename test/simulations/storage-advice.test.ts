@@ -23,6 +23,30 @@ test("an outage of the storage is named, and no standby login is offered", async
   expect(banner.button).toBeUndefined()
 })
 
+test("a device that starts names an absent lock holder at once, and a takeover later", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop } = apart
+  await home.runFor(2 * HOUR_MS)
+  await apart.on(laptop)
+  const { refreshes } = home.world.server.counts
+  laptop.application.session.getToken().catch(() => {})
+  while (home.world.server.counts.refreshes === refreshes) await home.runFor(10)
+  apart.off(laptop)
+  await home.runFor(180_000)
+  await apart.on(desk)
+  const reported = () => desk.member.coordinator!.status()
+  const steps = () => advise(reported()).steps.map(({ type }) => type)
+
+  await home.runUntil(() => reported().holder !== null && reported().quorum, home.nowMs + 10_000)
+  await home.runFor(500)
+  expect(reported()).toMatchObject({ stage: "connecting", cause: "holder_away" })
+  await home.runFor(13_000)
+  expect(steps()).toEqual(["open-holder", "log-in"])
+
+  await home.runFor(2_000)
+  expect(steps()).toEqual(["open-holder", "log-in", "take-over"])
+})
+
 test("a device that sleeps during a refresh is named by the other one", async () => {
   const apart = await Apart.paired()
   const { desk, home, laptop } = apart

@@ -232,8 +232,7 @@ function stepsForSharedLogin(status: AdviceStatus, reason: Reason): readonly Ste
   if (resendAwaitsQuorum(status)) return [...stepsWithoutQuorum(status), { type: "take-over" }]
   // The holder of an in-doubt refresh resends by itself, even if this device can't reach it. Only
   // `status.ts` knows from when a takeover no longer races that resend.
-  if (reason === "holder_away" || status.takeoverAdvised === true)
-    return [...toLogIn, { type: "take-over" }]
+  if (status.takeoverAdvised ?? reason === "holder_away") return [...toLogIn, { type: "take-over" }]
   if (toLogIn.length > 0) return toLogIn
   const holders = reason === "token_pending" ? absentHolders(status) : []
   if (holders.length > 0) return [{ type: "open-holder", devices: holders }]

@@ -372,7 +372,7 @@ function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   if (isIdleElection(view)) return stageNow("retrying", "no_quorum")
   if (!quorum) return stageNow("connecting", view.causeWithoutQuorum ?? "no_quorum")
   if (state.dead !== null) return stageNow("connecting", "starting")
-  if (lock !== null) return stageDuringLock(view, lock.holder, Math.max(view.lockSinceMs, endsMs))
+  if (lock !== null) return stageDuringLock(view, lock.holder, endsMs)
   const { heldUntilMs, needsRefresh, reachable } = view
   if (state.lastFailure !== null) return stageDuringRetries(view, null)
   if (!needsRefresh && view.lacksAccessToken === true)
@@ -466,15 +466,28 @@ function stageWhileWaiting<Code extends CauseCode>(
  * A member holds the refresh lock. Its holder may be slow, or asleep with the only right to
  * refresh.
  */
-function stageDuringLock(view: StageView, holder: MemberId, sinceMs: number): DerivedStage {
+function stageDuringLock(view: StageView, holder: MemberId, endsMs: number): DerivedStage {
   const { lastFailure } = view.state
+  const sinceMs = Math.max(view.lockSinceMs, endsMs)
   const isThere = view.reachable(holder)
   // A connection may take long to fail again, so that cause stays.
   const lasting = unreachableHostOf(lastFailure) === null ? null : lastFailure
   const overdueMs = sinceMs + (isThere && lasting !== lastFailure ? SLOW_RETRY_MS : OVERDUE_LOCK_MS)
-  if (view.wallMs < overdueMs) return stageDuringRetries(view, overdueMs)
+  if (view.wallMs < overdueMs) {
+    // A takeover still waits, because the holder may be about to connect.
+    if (!isThere && wasOverdueAtFirstSight(view, endsMs))
+      return { ...stageNow("connecting", "holder_away", overdueMs), takeoverAdvised: false }
+    return stageDuringRetries(view, overdueMs)
+  }
   if (isThere) return stageNow("connecting", lasting ?? "slow_answer")
   return stageWhileWaiting(view, "holder_away", sinceMs)
+}
+
+/** A member that has just started, as for `quorate status`, knows the lock's age from the log. */
+function wasOverdueAtFirstSight(view: StageView, endsMs: number): boolean {
+  const { caughtUp, lockSinceMs, state } = view
+  const sinceMs = Math.max(state.askedAtMs ?? Infinity, endsMs)
+  return caughtUp && sinceMs + OVERDUE_LOCK_MS <= lockSinceMs
 }
 
 /**

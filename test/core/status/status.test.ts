@@ -256,6 +256,17 @@ describe("the stage after the token has ended", () => {
     expect(stage(retried("ETIMEDOUT"), { wallMs: ENDS + 15_000 })).toBe("connecting ETIMEDOUT")
   })
 
+  test("an absent holder is named at once if its lock was overdue when this member first saw it", () => {
+    const open = { ...state(LOGIN, lock("b")), askedAtMs: ENDS + 60_000 }
+    const seenAfter = (ms: number, more: Partial<StageView> = nobody): string =>
+      stage(open, { ...more, lockSinceMs: ENDS + 60_000 + ms, wallMs: ENDS + 60_000 + ms })
+
+    expect(seenAfter(14_999)).toBe("refreshing")
+    expect(seenAfter(15_000)).toBe("connecting holder_away")
+    expect(seenAfter(15_000, { ...nobody, caughtUp: false })).toBe("refreshing")
+    expect(seenAfter(15_000, { reachable: () => true })).toBe("refreshing")
+  })
+
   test("an absent holder of the refresh lock is named after fifteen seconds", () => {
     const open = state(LOGIN, lock("b"))
 
