@@ -17,11 +17,10 @@ import { errorCodeOrNull } from "../../core/base/errors.ts"
 import { errorWithCode, waitFor } from "./answer.ts"
 import { addSystemAuthorities, authorities, nodeTls } from "./authorities.ts"
 import { proxyOf } from "./proxy.ts"
+import { HEADER_BYTES_MAX, withRepairedHeaders } from "./repair-headers.ts"
 import { nameCheckFor } from "./server-name.ts"
 import { parseTarget, type Target, targetOf } from "./target.ts"
 
-/** Node's own limit of 16 KiB is too small for some gateways, which add cookies and policies. */
-const HEADER_BYTES_MAX = 524_288
 /** How long to try each address, in ms. Node's 250 ms are one round trip on a mobile network. */
 const ATTEMPT_TIMEOUT_MS = 1_000
 const TUNNEL_TIMEOUT_MS = 30_000
@@ -128,10 +127,11 @@ async function requestOn(
     const isReady = (): boolean => (secure ? (socket as TLSSocket).authorized : !socket.connecting)
     if (!isReady()) await waitFor(socket, secure ? "secureConnect" : "connect")
     if (!isReady()) throw errorWithCode("FOREIGN_SOCKET")
+    const stream = method === "CONNECT" ? socket : withRepairedHeaders(socket)
     let isTaken = false
     const outgoing = new (originalClientRequest())({
       // Don't add `agent: false`: with `createConnection` it would open another connection.
-      createConnection: () => ((isTaken = true), socket),
+      createConnection: () => ((isTaken = true), stream),
       host: hostname,
       port,
       method,
@@ -139,11 +139,10 @@ async function requestOn(
       setHost: false,
       setDefaultHeaders: method !== "CONNECT",
       maxHeaderSize: HEADER_BYTES_MAX,
-      // If a proxy has folded a header, a strict parser drops the whole response, and a new refresh
-      // token with it. Strict parsing guards against a second response, and here there is none.
+      // It also accepts malformed chunks, and a proxy's malformed headers.
       insecureHTTPParser: true,
     }).on("error", () => {})
-    if (!isTaken || (await waitFor(outgoing, "socket")) !== socket) {
+    if (!isTaken || (await waitFor(outgoing, "socket")) !== stream) {
       outgoing.destroy()
       throw errorWithCode("FOREIGN_SOCKET")
     }

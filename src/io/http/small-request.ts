@@ -4,9 +4,10 @@
  */
 
 import { errorCodeOrNull } from "../../core/base/errors.ts"
-import { waitForResponse, readBodyWithLimit, errorWithCode } from "./answer.ts"
+import { firstHeaderValue } from "../../core/oauth/answers/headers.ts"
+import { errorWithCode } from "./answer.ts"
 import { chooseProxy, codeThroughProxy, openRequest } from "./connection.ts"
-import { headersOf } from "./headers.ts"
+import { readResponse } from "./read-response.ts"
 import { parseTarget } from "./target.ts"
 import { decompressBody } from "./unpack.ts"
 
@@ -61,14 +62,15 @@ export async function sendSmallRequest(
     // Node loads all of `fetch` for the first `Response` of a process. Do that while the server is
     // working.
     sent.once("finish", () => void globalThis.Response)
-    const incoming = await waitForResponse(sent.end(put ?? body))
-    const { statusCode: status = 0 } = incoming
-    const packed = new Uint8Array(await readBodyWithLimit(incoming, bytesMax))
-    const coding = incoming.headers["content-encoding"]
+    const response = await readResponse(sent.end(put ?? body), bytesMax)
+    if (response.error !== null) throw response.error
+    const received = response.headers.map(([name, value]): [string, string] => [name, value])
+    const packed = new Uint8Array(response.body)
+    const coding = firstHeaderValue(received, "content-encoding")
     const plain =
       coding === undefined ? packed : (decompressBody(packed, coding, bytesMax) ?? packed)
     if (plain === "too-large") throw errorWithCode("TOO_LARGE")
-    const received = headersOf(incoming).map(([name, value]): [string, string] => [name, value])
+    const { status } = response
     return new Response(plain.length === 0 ? null : plain, { status, headers: received })
   } catch (error) {
     const failure: unknown = signal?.aborted === true ? signal.reason : error

@@ -1,10 +1,15 @@
 /** Decompresses answers, because some servers compress them without being asked. */
 
-import { brotliDecompressSync, gunzipSync, inflateSync } from "node:zlib"
+import { brotliDecompressSync, unzipSync } from "node:zlib"
 
 import { errorCodeOrNull } from "../../core/base/errors.ts"
 
-const UNPACK = { gzip: gunzipSync, deflate: inflateSync, br: brotliDecompressSync }
+const UNPACK = {
+  gzip: unzipSync,
+  "x-gzip": unzipSync,
+  deflate: unzipSync,
+  br: brotliDecompressSync,
+}
 
 /**
  * @param coding the value of `Content-Encoding`.

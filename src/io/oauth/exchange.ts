@@ -4,24 +4,19 @@
  * redirects. With any of those we couldn't know whether a byte was sent.
  */
 
-import type { ClientRequest, IncomingMessage } from "node:http"
+import type { ClientRequest } from "node:http"
 import type { Socket } from "node:net"
 import { errorCodeOrNull } from "../../core/base/errors.ts"
 import { ORDER_SEND_TIMEOUT_MS, RESPONSE_TIMEOUT_MS } from "../../core/refresh/timings.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import type { Exchange, ExchangePhase, PreparedRequest } from "../../core/oauth/types.ts"
 import type { ExchangeOptions, SendExchange } from "../../core/ports/token-endpoint.ts"
+import { errorWithCode } from "../http/answer.ts"
 import { chooseProxy, codeThroughProxy, openRequest } from "../http/connection.ts"
-import { type Header, headersOf } from "../http/headers.ts"
+import { readResponse, type ReceivedResponse, TOKEN_BODY_BYTES_MAX } from "../http/read-response.ts"
 import { parseTarget, type Target } from "../http/target.ts"
 import { takeEarlyConnection } from "./early-connection.ts"
 
-/**
- * The longest body, in bytes. This is far more than servers send, because a response that is cut
- * off here may have held the only refresh token that still works. Together with the longest
- * headers, it fits into the refresh worker's record (`EXCHANGE_BYTES_MAX`), even after encoding.
- */
-const BODY_BYTES_MAX = 3_145_728
 /**
  * How long to continue reading after the time-out, in ms. Timers run before sockets are read. If
  * the process was stopped for longer than the time-out, the response may be waiting in its socket,
@@ -45,15 +40,12 @@ class Attempt {
   readonly #options: ExchangeOptions
   readonly #resolve: (exchange: Exchange) => void
   readonly #startedAtMs = Date.now()
-  readonly #chunks: Buffer[] = []
   readonly #connection = new AbortController()
-  #bytes = 0
   #phase: ExchangePhase = "prepare"
   #usesProxy = false
   #connected = false
   #bodySent = false
   #done = false
-  #head: { readonly status: number; readonly headers: readonly Header[] } | null = null
   #timer: NodeJS.Timeout | undefined
   #connectTimer: NodeJS.Timeout | undefined
 
@@ -71,7 +63,7 @@ class Attempt {
     const target = parseTarget(this.#request.url)
     if (typeof target === "string") return this.#end(target)
     const { signal, timeoutMs = RESPONSE_TIMEOUT_MS } = this.#options
-    const cancel = (): void => this.#end("NOT_NEEDED")
+    const cancel = (): void => this.#stop("NOT_NEEDED")
     if (signal?.aborted) return cancel()
     signal?.addEventListener("abort", cancel)
     this.#timer = setTimeout(() => this.#outOfTime(), timeoutMs)
@@ -130,37 +122,37 @@ class Attempt {
       if (this.#phase === "send") this.#phase = "response"
       this.#options.sent?.()
     })
-    outgoing.on("response", (incoming) => this.#receive(incoming))
-    outgoing.on("upgrade", () => this.#end("UNEXPECTED_UPGRADE"))
-    outgoing.on("error", (error) => this.#end(systemErrorCode(error)))
-    outgoing.on("close", () => this.#end("ECONNRESET"))
+    outgoing.on("response", () => (this.#phase = "response"))
     const body = Buffer.from(this.#request.body, "utf8")
     outgoing.setHeader("content-length", body.length).end(body)
+    readResponse(outgoing, TOKEN_BODY_BYTES_MAX, this.#connection.signal).then(
+      (received) => {
+        const code = received.error === null ? null : systemErrorCode(received.error)
+        this.#end(code === "TOO_LARGE" ? "BODY_TOO_LARGE" : code, received)
+      },
+      (error: unknown) => this.#end(systemErrorCode(error)),
+    )
   }
 
-  #receive(incoming: IncomingMessage): void {
-    this.#phase = "response"
-    const headers = headersOf(incoming).map(([name, value]) => [name.toLowerCase(), value] as const)
-    this.#head = { status: incoming.statusCode ?? 0, headers }
-    incoming.on("data", (chunk: Buffer) => {
-      const room = BODY_BYTES_MAX - this.#bytes
-      this.#chunks.push(chunk.subarray(0, room))
-      this.#bytes += Math.min(chunk.length, room)
-      if (chunk.length > room) this.#end("BODY_TOO_LARGE")
-    })
-    incoming.on("end", () => this.#end(incoming.complete ? null : "ECONNRESET"))
-    incoming.on("error", (error) => this.#end(systemErrorCode(error)))
+  /** Ends the exchange early, and keeps what has arrived of the response. */
+  #stop(code: string): void {
+    if (this.#isSending()) this.#connection.abort(errorWithCode(code))
+    else this.#end(code)
+  }
+
+  #isSending(): boolean {
+    return this.#phase === "send" || this.#phase === "response"
   }
 
   #outOfTime(): void {
     // No byte was sent, so no response can be lost and we needn't wait longer.
-    if (this.#phase !== "send" && this.#phase !== "response") return this.#end("TIMEOUT")
+    if (!this.#isSending()) return this.#end("TIMEOUT")
     const late = Date.now() - this.#startedAtMs - (this.#options.timeoutMs ?? RESPONSE_TIMEOUT_MS)
     const graceMs = late > CLOCK_JUMP_MS ? GRACE_AFTER_SLEEP_MS : GRACE_MS
-    this.#timer = setTimeout(() => this.#end("TIMEOUT"), graceMs)
+    this.#timer = setTimeout(() => this.#stop("TIMEOUT"), graceMs)
   }
 
-  #end(code: string | null): void {
+  #end(code: string | null, received?: ReceivedResponse): void {
     if (this.#done) return
     this.#done = true
     clearTimeout(this.#timer)
@@ -169,11 +161,12 @@ class Attempt {
     const failure =
       code === null ? null : { phase: this.#phase, code: isOfProxy ? codeThroughProxy(code) : code }
     const response =
-      this.#head === null
+      received === undefined
         ? null
         : {
-            ...this.#head,
-            body: new Uint8Array(Buffer.concat(this.#chunks)),
+            status: received.status,
+            headers: received.headers,
+            body: new Uint8Array(received.body),
             complete: failure === null,
           }
     this.#resolve({

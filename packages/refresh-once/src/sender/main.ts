@@ -3,14 +3,13 @@
  * outlives the application, so neither `kill -9` nor Ctrl-C loses a response that is on its way.
  */
 
-import { subscribe } from "node:diagnostics_channel"
 import { closeSync } from "node:fs"
 import net from "node:net"
 
 import { exchange } from "../shared/exchange.ts"
-import type { Send } from "../shared/types.ts"
 import { directFetch, withSameOriginRedirect } from "./direct-fetch.ts"
 import { ignoringErrors, type Job, runJob } from "./job.ts"
+import { tolerantFetch } from "./tolerant-fetch.ts"
 
 /** The application's network settings that a new process does not inherit. */
 export interface Network {
@@ -37,25 +36,11 @@ export async function main(job: ReceivedJob): Promise<void> {
   const { authorities, connectAttemptMs, direct } = job
   if (connectAttemptMs) net.setDefaultAutoSelectFamilyAttemptTimeout?.(connectAttemptMs)
   if (authorities) (await import("node:tls")).setDefaultCACertificates([...authorities])
-  const send: Send = direct
-    ? (attempt) => exchange(attempt, withSameOriginRedirect(directFetch(direct.proxy)))
-    : sendByFetch
-  const response = await runJob(job, send, direct !== undefined)
+  // Bun's `fetch` takes no dispatcher.
+  const likeApplication = process.versions["bun"] === undefined ? tolerantFetch : fetch
+  const send = direct ? withSameOriginRedirect(directFetch(direct.proxy)) : likeApplication
+  const response = await runJob(job, (attempt) => exchange(attempt, send), direct !== undefined)
   // The application continues when it has read the line, and doesn't wait for this process to exit.
   for (const descriptor of job.locks) ignoringErrors(() => closeSync(descriptor))
   process.stdout.on("error", () => {}).write(`${JSON.stringify(response)}\n`, () => process.exit())
-}
-
-/** Node's `fetch` reports when a request is written, which is more exact than an error code. */
-const sendByFetch: Send = async (attempt) => {
-  let isReported = false
-  let isWritten = false
-  subscribe("undici:request:create", () => (isReported = true))
-  subscribe("undici:client:sendHeaders", (message) => {
-    isWritten ||= (message as { request: { method: string } }).request.method !== "CONNECT"
-  })
-  const response = await exchange(attempt, fetch)
-  const { error, status } = response
-  if (!error || status !== 0 || !isReported) return response
-  return { ...response, error: { ...error, isUnsent: !isWritten } }
 }

@@ -22,13 +22,8 @@ import {
   mayRejectEncoding,
 } from "../../../core/oauth/request-format.ts"
 import { ProofSigner } from "../proofs.ts"
+import { TOKEN_BODY_BYTES_MAX } from "../../http/read-response.ts"
 import { sendSmallRequest } from "../../http/small-request.ts"
-
-/**
- * The longest response, in bytes. This is much more than servers send, because the response
- * contains the refresh token and must not be cut off.
- */
-const BYTES_MAX = 3_145_728
 
 type Options = CustomFetchOptions<"POST", URLSearchParams> & {
   readonly format?: RequestFormat | undefined
@@ -48,7 +43,8 @@ export async function send(
 ): Promise<Response> {
   const content = format?.encoding === "json" ? { json: formAsJson([...form]) } : { form }
   const sent = formatHeaders(extra, format)
-  const response = await sendSmallRequest(url, sent, signal, { ...content, bytesMax: BYTES_MAX })
+  const bytesMax = TOKEN_BODY_BYTES_MAX
+  const response = await sendSmallRequest(url, sent, signal, { ...content, bytesMax })
   const { headers, status } = response
   onStatus?.(status)
   onHeaders?.([...headers])
