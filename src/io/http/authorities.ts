@@ -25,12 +25,20 @@ interface Found {
 /** The authorities that Node doesn't trust by itself. */
 let found: Found | null = null
 
-/** Returns the authorities to trust on a new connection. Undefined means Node's own list. */
-export function authorities(): string[] | undefined {
-  if (found === null) return undefined
-  // Ask Node each time, because an application can add authorities at any time. A renewed authority
-  // may have its old name, and OpenSSL takes the first one with that name.
-  return [...new Set([...found.certificates, ...nodeTls().getCACertificates("default")])]
+/** Returns the TLS options that trust these authorities in addition to Node's own. */
+export function authorities(): Pick<Tls.ConnectionOptions, "ca" | "secureContext"> {
+  if (found === null || found.certificates.length === 0) return {}
+  const tls = nodeTls()
+  // Ask Node each time, because an application can add authorities at any time.
+  const usual = tls.getCACertificates("default")
+  // A renewed authority may have its old name, and OpenSSL takes the first one with that name.
+  if (usual.length > tls.getCACertificates("extra").length)
+    return { ca: [...new Set([...found.certificates, ...usual])] }
+  // Node uses OpenSSL's store, which it can't list. `ca` would replace that store.
+  const secureContext = tls.createSecureContext()
+  const store = secureContext.context as { addCACert(certificate: string): void }
+  for (const certificate of found.certificates) store.addCACert(certificate)
+  return { secureContext }
 }
 
 /**

@@ -96,14 +96,13 @@ export function dial(target: Target, proxy: string | null = null, hidesTls = fal
   const { hostname: host, port } = target
   const families = { autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_TIMEOUT_MS }
   if (!target.secure) return connectTcp({ host, port, ...families, noDelay: true })
-  const ca = authorities()
   const tls = {
     // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED can't send a secret to a forged server.
     rejectUnauthorized: true,
     checkServerIdentity: nameCheckFor(nodeTls().checkServerIdentity),
     ALPNProtocols: ["http/1.1"],
     ...(isIP(host) === 0 && { servername: host }),
-    ...(ca && { ca }),
+    ...authorities(),
   }
   if (proxy === null && !hidesTls) return nodeTls().connect({ host, port, ...families, ...tls })
   const destination = `${isIP(host) === 6 ? `[${host}]` : host}:${port}`

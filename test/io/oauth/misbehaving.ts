@@ -119,16 +119,11 @@ export function reply(
  * Creates a key and a self-signed certificate with the system's openssl. Null if the system has no
  * openssl.
  */
-export function selfSigned(): Certificate | null {
+export function selfSigned(name = "localhost"): Certificate | null {
   const directory = mkdtempSync(join(tmpdir(), "quorate-tls-"))
   try {
     const [key, cert] = [join(directory, "key.pem"), join(directory, "cert.pem")]
-    const subject = [
-      "-subj",
-      "/CN=localhost",
-      "-addext",
-      "subjectAltName=IP:127.0.0.1,DNS:localhost",
-    ]
+    const subject = ["-subj", `/CN=${name}`, "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost"]
     const curve = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2"]
     execFileSync("openssl", ["req", "-x509", ...curve, ...subject, "-keyout", key, "-out", cert], {
       stdio: "ignore",

@@ -1,0 +1,53 @@
+// Each test has a process of its own, because Node chooses its authorities when it starts.
+
+import { execFile } from "node:child_process"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { promisify } from "node:util"
+
+import { afterEach, expect, test } from "vitest"
+
+import { reply, secureServer, selfSigned } from "../oauth/misbehaving.ts"
+import { closeAll, closeLater } from "../oauth/sending.ts"
+import { testDirectory } from "../storage/directory.ts"
+
+afterEach(closeAll)
+
+const SOURCE = new URL("../../../src/io/http/small-request.ts", import.meta.url).href
+/** As on macOS, the system's authorities are not those in OpenSSL's files. */
+const PROGRAM = `
+  const tls = process.getBuiltinModule("node:tls")
+  const usual = tls.getCACertificates
+  tls.getCACertificates = (kind) => (kind === "system" ? JSON.parse(process.env.SYSTEM) : usual(kind))
+  const { sendSmallRequest } = await import(${JSON.stringify(SOURCE)})
+  for (const url of process.argv.slice(1))
+    console.log(await sendSmallRequest(url, {}).then(({ status }) => status, ({ code }) => code))`
+
+test.for([
+  ["has no authority", false, "DEPTH_ZERO_SELF_SIGNED_CERT"],
+  ["has the other server's authority", true, "200"],
+] as const)(
+  "OpenSSL's authorities stay trusted after a failed check, if the system %s",
+  { tags: "long" },
+  async ([, isKnown, between], { skip }) => {
+    const [first, second] = [selfSigned(), selfSigned("other")]
+    if (first === null || second === null) return skip("needs openssl")
+    const [issuer = "", other = ""] = await Promise.all(
+      [first, second].map(async (certificate) => {
+        const server = secureServer(certificate, (socket) => socket.end(reply(200, "{}")))
+        return `https://127.0.0.1:${(await closeLater(server)).port}/`
+      }),
+    )
+    const file = join(testDirectory(), "issuer.pem")
+    writeFileSync(file, first.cert)
+    const env = {
+      SSL_CERT_FILE: file,
+      SYSTEM: JSON.stringify(isKnown ? [String(second.cert)] : []),
+    }
+    const words = ["--use-openssl-ca", "--input-type=module", "-e", PROGRAM, issuer, other, issuer]
+
+    const { stdout } = await promisify(execFile)(process.execPath, words, { env })
+
+    expect(stdout.trim().split("\n")).toEqual(["200", between, "200"])
+  },
+)
