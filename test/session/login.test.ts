@@ -167,11 +167,35 @@ test("closing a session ends its pending login at once", async () => {
   await expect(fetch(new URL(url).searchParams.get("redirect_uri") ?? "")).rejects.toThrow("fetch")
 })
 
-test("a login that the user does not finish fails with TIMEOUT", async () => {
-  const { login } = await begun(await app(await server()), { timeoutMs: 1_500 })
+test.for([
+  ["browser", undefined, "may need a scope"],
+  ["device", undefined, "may need a scope"],
+  ["device", "notes", "the scope notes"],
+] as const)(
+  "a %s login with the scope %s that nobody finishes fails with TIMEOUT, and names the scope",
+  async ([way, scope, hint]) => {
+    const code = { device_code: "d", user_code: "u", verification_uri: "https://a.example/" }
+    const url = await serve((_, response) => response.end(JSON.stringify(code)))
+    const endpoints = { authorizationEndpoint: url, deviceEndpoint: url, tokenEndpoint: url }
+    const session = await open({
+      profile: directory(),
+      provider: { ...endpoints, clientId: "app" },
+    })
 
-  await expect(login).rejects.toMatchObject({ code: "TIMEOUT", kind: "retryable" })
-})
+    // The time is up as soon as the user has been asked.
+    const late = new AbortController()
+    const timeout = vi.spyOn(AbortSignal, "timeout").mockImplementation(() => late.signal)
+    onTestFinished(() => timeout.mockRestore())
+
+    const login = session.login({ way, scope, openBrowser() {}, progress: () => late.abort() })
+
+    await expect(login).rejects.toMatchObject({
+      code: "TIMEOUT",
+      kind: "retryable",
+      hint: expect.stringContaining(hint),
+    })
+  },
+)
 
 test("if another program finishes its login first, both get its token, and the browser says so", async () => {
   const as = await server()

@@ -102,9 +102,9 @@ export async function authorize(
       redirect = isLoopback
         ? await loopbackRedirect({ uri: redirectUri, page: customResultPageRenderer(options) })
         : dependencies.inbox.redirect(redirectUri)
-      help = `log in again; ${loginPageErrorHint(redirect.uri, server.scope)}`
-      if (redirect.uri !== redirectUri) help += ". The port changes each time"
     }
+    help = `log in again; ${loginPageErrorHint(redirect?.uri ?? null, server.scope)}`
+    if (redirect !== null && redirect.uri !== redirectUri) help += ". The port changes each time"
     return await new LoginAttempt(dependencies, ended, redirect, plan).run(server, options)
   } catch (error) {
     redirect?.close()

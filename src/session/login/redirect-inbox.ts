@@ -71,11 +71,15 @@ export function usesLoopbackRedirect(uri: string): boolean {
 /**
  * Says what to do about an error on the server's page, which only the user sees.
  *
+ * @param uri the redirect URI. Null for a login with a code.
  * @param scope null for the server's default.
  */
-export function loginPageErrorHint(uri: string, scope: string | null): string {
+export function loginPageErrorHint(uri: string | null, scope: string | null): string {
+  const start = "if the server's page shows an error: the provider"
+  if (uri === null)
+    return `${start} ${scope === null ? "may need a scope" : `must allow this client the scope ${scope}`}`
   const asked = scope === null ? "and may need a scope" : `and the scope ${scope}`
-  return `if the server's page shows an error: the provider must allow this client the redirect URI ${shownUrl(uri)}, ${asked}`
+  return `${start} must allow this client the redirect URI ${shownUrl(uri)}, ${asked}`
 }
 
 function wrongRedirect(what: string): QuorateError {

@@ -283,7 +283,8 @@ export function loginError(error: unknown): unknown {
 
 /** The error for a device code that the user didn't enter in time. */
 export function deviceCodeExpiredError(): QuorateError {
-  return retryableError("TIMEOUT", "the code was not used in time", "Log in again.")
+  const hint = "Log in again. If the server's page has shown an error, check the scope."
+  return retryableError("TIMEOUT", "the code was not used in time", hint)
 }
 
 export function isServerError(
