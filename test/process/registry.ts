@@ -17,8 +17,8 @@ export const UNREACHED: RegExp = /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ETIMEDOUT|ENE
 
 /** Installs packages into an empty directory. @returns false if the registry cannot be reached. */
 export function installed(directory: string, ...packages: readonly string[]): boolean {
-  // Node's executable is installed by its package's script, Bun's by a package for this platform.
-  const allowed = { private: true, allowScripts: { node: true, bun: false } }
+  // Node's executable is installed by its package's script, Bun's and Deno's by a package for this platform.
+  const allowed = { private: true, allowScripts: { node: true, bun: false, deno: false } }
   writeFileSync(join(directory, "package.json"), JSON.stringify(allowed))
   return install(directory, packages)
 }

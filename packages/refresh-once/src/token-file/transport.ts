@@ -11,6 +11,7 @@ import { directFetch, withSameOriginRedirect } from "../sender/direct-fetch.ts"
 import type { Transport } from "../sender/send.ts"
 import type { Fetch } from "../shared/types.ts"
 import { warnOnce } from "../warn.ts"
+import { fetchOfOlderDeno } from "./older-deno.ts"
 import type { RefreshFileOptions } from "./types.ts"
 
 export function transportFor(url: string, options: RefreshFileOptions): Transport {
@@ -20,7 +21,7 @@ export function transportFor(url: string, options: RefreshFileOptions): Transpor
   const reason = sender === undefined && !needsProxy ? describeCustomFetch(own) : null
   if (reason === null)
     return {
-      fetch: withSameOriginRedirect(directFetch(proxy)),
+      fetch: withSameOriginRedirect(fetchOfOlderDeno(proxy) ?? directFetch(proxy)),
       direct: { proxy },
       choose: () => chooseSender(own, sender ?? true),
     }
