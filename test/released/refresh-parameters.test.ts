@@ -5,7 +5,7 @@
 import { expect, test } from "vitest"
 
 import type { RefreshParameters } from "../../src/core/oauth/types.ts"
-import { packageVersion } from "../../src/io/machine/version.ts"
+import { packageVersion } from "../../src/io/package/version.ts"
 import { hasRefreshParameters } from "../../src/core/ports/crypto.ts"
 import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"

@@ -12,7 +12,7 @@ import {
   LEVEL,
   PROTOCOL,
 } from "../../src/io/machine/ipc/ipc-protocol.ts"
-import { packageVersion } from "../../src/io/machine/version.ts"
+import { packageVersion } from "../../src/io/package/version.ts"
 import type { ClusterStatus, CurrentToken } from "../../src/core/ports/coordinator.ts"
 import { encodeEntry } from "../../src/io/wire/entries.ts"
 import type { MembersFile } from "../../src/io/wire/members.ts"

@@ -14,7 +14,7 @@ import {
   resolveUserPath,
 } from "#internal/io/machine/profile"
 import { expandProfilePath } from "#internal/io/machine/profile-path"
-import { packageVersion } from "#internal/io/machine/version"
+import { packageVersion } from "#internal/io/package/version"
 import type { Context } from "./context.ts"
 import { cliUsageError } from "./failure.ts"
 import { MCP_URL_PLACE, mcpLoginCommandText, nameMcpLogin } from "./mcp-arguments.ts"

@@ -23,6 +23,7 @@ import { addSystemAuthorities } from "#http/authorities"
 import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
 import { type Header, headersOf, forwardedHeaders } from "#http/headers"
 import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
+import { defaultUserAgent } from "#http/user-agent"
 import type { Session, Token } from "#api/types"
 import { headerRewriter, OUTSIDE_PATH, upstreamPathPrefix } from "./api-addresses.ts"
 import { problem, RequestProblem } from "./problem.ts"
@@ -266,8 +267,10 @@ export class Upstream {
     // A page's cookies may belong to other programs on this machine, because browsers send them to
     // every port.
     const foreign = incoming.headers.origin === undefined ? [] : ["cookie"]
-    const kept = forwardedHeaders(incoming, [...OWN_HEADERS, ...foreign]).flat()
-    const headers = [...kept, "host", url.host, ...signed, ...own]
+    const kept = forwardedHeaders(incoming, [...OWN_HEADERS, ...foreign])
+    const isNamed = kept.some(([name]) => name.toLowerCase() === "user-agent")
+    const named = isNamed ? kept : [...Object.entries(defaultUserAgent()), ...kept]
+    const headers = [...named.flat(), "host", url.host, ...signed, ...own]
     const open = url.protocol === "https:" ? tlsRequest : request
     return open(url, { agent: this.#agent, method, path, headers, signal })
   }

@@ -15,6 +15,7 @@ import { waitForResponse } from "#http/answer"
 import { addSystemAuthorities } from "#http/authorities"
 import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
 import { type Header, headersOf } from "#http/headers"
+import { defaultUserAgent } from "#http/user-agent"
 import { openLog } from "#internal/io/machine/log"
 import type { Token } from "#api/types"
 import { Cookies } from "./cookies.ts"
@@ -175,7 +176,12 @@ export class HttpClient {
       agent: this.#agent,
       method,
       signal,
-      headers: { ...(cookie !== undefined && { cookie }), ...own, ...signed },
+      headers: {
+        ...defaultUserAgent(),
+        ...(cookie !== undefined && { cookie }),
+        ...own,
+        ...signed,
+      },
     })
     outgoing.once("socket", (socket) => socket.setKeepAlive(true, KEEP_ALIVE_MS))
     const answer = waitForResponse(outgoing)

@@ -20,6 +20,7 @@ import { proxyOf } from "./proxy.ts"
 import { HEADER_BYTES_MAX, withRepairedHeaders } from "./repair-headers.ts"
 import { nameCheckFor } from "./server-name.ts"
 import { parseTarget, type Target, targetOf } from "./target.ts"
+import { defaultUserAgent } from "./user-agent.ts"
 
 /** How long to try each address, in ms. Node's 250 ms are one round trip on a mobile network. */
 const ATTEMPT_TIMEOUT_MS = 1_000
@@ -146,7 +147,7 @@ async function requestOn(
       throw errorWithCode("FOREIGN_SOCKET")
     }
     if (!socket.writable) throw errorWithCode("ECONNRESET")
-    for (const [name, value] of Object.entries({ ...headers, host }))
+    for (const [name, value] of Object.entries({ ...defaultUserAgent(), ...headers, host }))
       outgoing.setHeader(name, value)
     return outgoing
   } catch (error) {

@@ -8,6 +8,7 @@ import type { Agent, ClientRequest, IncomingMessage } from "node:http"
 import type * as Https from "node:https"
 
 import { waitForResponse, readBodyWithLimit } from "#http/answer"
+import { defaultUserAgent } from "#http/user-agent"
 import { NoAnswerError } from "./retry.ts"
 import { readStoreTlsOptions } from "./store-tls.ts"
 import type { StoreUrl } from "./store-url.ts"
@@ -134,7 +135,7 @@ export class EtcdGateway {
       port: url.port ?? 2379,
       path: `${url.path.replace(/\/$/, "")}/v3/${path}`,
       method: "POST",
-      headers: { "content-type": "application/json", ...headers },
+      headers: { ...defaultUserAgent(), "content-type": "application/json", ...headers },
     })
     const answer = waitForResponse(request)
     // A caller that waits for a token keeps the process alive. A connection doesn't.

@@ -18,6 +18,7 @@ import {
 } from "../../../../src/io/http/read-response.ts"
 import { HEADER_BYTES_MAX, withRepairedHeaders } from "../../../../src/io/http/repair-headers.ts"
 import { nameCheckFor } from "../../../../src/io/http/server-name.ts"
+import { defaultUserAgent } from "../../../../src/io/http/user-agent.ts"
 
 const CONNECT_MS = 25_000
 /** Node's `fetch` waits as long for a connection. */
@@ -168,7 +169,7 @@ async function tunnel(
   const target = `${host.includes(":") ? `[${host}]` : host}:${port}`
   const ask = async (socket: net.Socket): Promise<unknown[]> => {
     const asked = await requestOn(socket, { method: "CONNECT", path: target, signal })
-    asked.setHeader("host", target)
+    asked.setHeader("host", target).setHeader("user-agent", defaultUserAgent()["user-agent"])
     if (login !== ":")
       asked.setHeader("proxy-authorization", `Basic ${Buffer.from(login).toString("base64")}`)
     return once(asked.end(), "connect")

@@ -9,6 +9,7 @@ import type { IncomingMessage } from "node:http"
 import { isLoopback } from "#oauth/loopback"
 import { REFRESH_LIMIT_WINDOW_MS } from "#internal/core/refresh/state/refresh-limit"
 import { waitForResponse, readBodyWithLimit } from "#http/answer"
+import { defaultUserAgent } from "#http/user-agent"
 import { INITIAL_CLUSTER_STATUS, status } from "#internal/io/wire/status-fields"
 import type { Clock } from "#internal/core/ports/clock"
 import type { ClusterStatus, CurrentToken } from "#internal/core/ports/coordinator"
@@ -64,7 +65,7 @@ export function createGatewaySender({
         agent,
         method,
         signal,
-        headers: { ...headers, authorization: `Bearer ${secret}` },
+        headers: { ...defaultUserAgent(), ...headers, authorization: `Bearer ${secret}` },
         ...(socketPath === undefined ? {} : { socketPath }),
       })
       sent.once("socket", (socket) => socket.unref().setKeepAlive(true, SOCKET_KEEP_ALIVE_MS))

@@ -50,7 +50,7 @@ import {
   text,
 } from "../../wire/shape.ts"
 import { status, INITIAL_CLUSTER_STATUS } from "../../wire/status-fields.ts"
-import { packageVersion } from "../version.ts"
+import { packageVersion } from "../../package/version.ts"
 import {
   attemptEventCheck,
   deletedLogin,
