@@ -1,8 +1,8 @@
 /**
  * Corrects the date of a token pair that a member with a fast clock has received. Callers stop
  * getting such a token when its corrected lifetime ends, so refreshes and the status have to count
- * from the same date. See `member/time/future-dates.ts`. The same holds while clocks disagree
- * (`member/time/disagreement.ts`).
+ * from the same date. See `core/time/future-dates.ts`. The same holds while clocks disagree
+ * (`core/time/disagreement.ts`).
  */
 
 import type { ClockReadings, ClusterState, TokenPair } from "./types.ts"

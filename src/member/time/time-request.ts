@@ -7,8 +7,9 @@
  * The wait may first arrive from a storage witness, so `session/process/time-after-boot.ts`, which
  * runs before the member, can't know of it.
  *
- * It also asks while clocks disagree (`disagreement.ts`), even if a peer's pair has settled that.
- * The response spares an early refresh, or tells the schedule that the token has expired.
+ * It also asks while clocks disagree (`core/time/disagreement.ts`), even if a peer's pair has
+ * settled that. The response spares an early refresh, or tells the schedule that the token has
+ * expired.
  */
 
 import type { Clock } from "../../core/ports/clock.ts"

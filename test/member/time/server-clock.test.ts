@@ -383,7 +383,7 @@ test("a clock that is set right after a reboot shows the end of a token that was
   const { clock, open: openAgain } = boot(scheduler.nowMs)
   clock.jumpWall(-6 * HOUR)
   const server = openAgain()
-  server.notBefore(issuedAtMs)
+  server.issuedBy(issuedAtMs, false)
   clock.jumpWall(6 * HOUR)
 
   expect(server.nowMs() - issuedAtMs).toBeGreaterThan(2 * HOUR)

@@ -74,7 +74,7 @@ function atLeast(delayMs: number): number {
 }
 
 // Reads from a recorded exchange how far the server's clock is from this machine's, and how
-// uncertain that is. `member/time/server-clock.ts` decides which of several readings to believe.
+// uncertain that is. `core/time/told-time.ts` decides which of several readings to believe.
 
 export interface ClockOffset {
   /** Add this to the time of this machine's clock to get the server's time, in ms. */

@@ -72,7 +72,7 @@ export type LockWithGiveUpTime = RefreshLock & { readonly givenUpMs?: number | u
  *
  * Times are by the server's clock, which every member tracks with the uptime of its machine. Uptime
  * includes sleep, and doesn't change when the user sets the clock. So a wait can't end too early
- * (member/time/server-clock.ts).
+ * (core/time/server-time.ts).
  *
  * With the policy `strict`, sending again is the last resort. If the first request was lost, this
  * saves the login. If only its response was lost, the new pair was lost with it. Then the server

@@ -11,7 +11,7 @@ import {
   CLOCK_UNCERTAINTY_MS,
   PEER_CLOCK_ERROR_MS,
   RESPONSE_TIMEOUT_MS,
-} from "../../core/refresh/timings.ts"
+} from "../refresh/timings.ts"
 
 export interface Disagreement {
   /** How far the other clock is ahead, in ms. */
@@ -37,7 +37,7 @@ export interface SeenPair {
  * clocks. A pair that arrives late or before its date may have been issued during a pause.
  *
  * So may a peer's pair that passes, if it is dated within seconds of the pause's start. Refusing it
- * would cause a series of refreshes, so the server is still asked (`ServerClock.unconfirmedMs`).
+ * would cause a series of refreshes, so the server is still asked (`unconfirmedMs`).
  */
 export function isSettledBy({ pairMs, sinceMs }: Disagreement, pair: SeenPair): boolean {
   const { isOwn, issuedAtMs, seenAtMs } = pair
