@@ -48,9 +48,15 @@ export class ServerClock {
     return { wallMs: this.#clock.wallMs(), uptimeMs: this.#clock.uptimeMs() }
   }
 
-  /** Returns the time after it has noticed any jump of the wall clock. */
+  /**
+   * Returns the time after it has noticed any jump of the wall clock. A forward jump is saved at
+   * once. The next process would otherwise date it at its own start, after the requests that
+   * followed it, and take their grace periods for over.
+   */
   #look(at: Reading = this.read()): ServerTime {
-    this.#time = noticeJump(this.#time, at)
+    const before = this.#time
+    this.#time = noticeJump(before, at)
+    if (this.#time.jumpedAtUptimeMs !== before.jumpedAtUptimeMs) tryOrNull(() => this.#write(at))
     return this.#time
   }
 
@@ -162,7 +168,7 @@ export class ServerClock {
     const { issuedByMs, mustSave, time } = datePair(this.#look(at), at, { issuedAtMs, isOwn })
     this.#time = time
     // If the disk is full, this is remembered until the process exits.
-    if (mustSave) tryOrNull(() => this.save())
+    if (mustSave) tryOrNull(() => this.#write(at))
     return issuedByMs
   }
 
@@ -221,7 +227,12 @@ export class ServerClock {
    */
   save(): void {
     const at = this.read()
-    const { time, toWrite } = prepareSave(this.#look(at), at, this.#clock.bootId())
+    this.#time = noticeJump(this.#time, at)
+    this.#write(at)
+  }
+
+  #write(at: Reading): void {
+    const { time, toWrite } = prepareSave(this.#time, at, this.#clock.bootId())
     this.#time = time
     if (toWrite === null) return
     this.#storage.writeBlob("clock", Buffer.from(serializeSavedTime(toWrite), "utf8"))

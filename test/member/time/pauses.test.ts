@@ -313,6 +313,30 @@ describe("after a forward jump without a pause", () => {
   })
 })
 
+test.each([
+  ["before the request leaves the grace period running", true],
+  ["after the request ends the grace period", false],
+])("a step of the clock %s, also for the next process", async (_, isBefore) => {
+  const policy = { type: "grace", windowSeconds: 30, answers: "same" } as const
+  const home = await cluster({ policy, lastResort: "ask", courierSurvives: false })
+  home.world.setRoute({ replyLost: 1 })
+  if (isBefore) home.member(0).jumpClock(3_000)
+  await keepUsing(home, 0, 10_000)
+  home.use(0)
+  await home.until("the request has left", () => home.sent.length === 1)
+  await home.runFor(500)
+  if (!isBefore) home.member(0).jumpClock(3_000)
+  home.at(0).used()
+
+  home.world.setRoute({ replyLost: 0 })
+  restart(home, 0)
+  await home.runFor(1_000)
+  await keepUsing(home, 0, 25_000)
+
+  expect(home.sent).toHaveLength(isBefore ? 2 : 1)
+  expect(home.heads()).toEqual([isBefore ? "1.2" : "1.1"])
+})
+
 describe("a grace period is over after a pause", () => {
   const GRACE = { type: "grace", windowSeconds: 600, answers: "same" } as const
 
