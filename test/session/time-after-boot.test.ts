@@ -3,7 +3,7 @@
  * tests the server's clock runs ahead instead, which is the same from the machine's point of view.
  */
 
-import { expect, test, vi } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { readCachedToken } from "../../src/session/profile/cached-token.ts"
@@ -74,6 +74,19 @@ test("after a restart the server is asked once for the time, and then the token 
 
   expect(as.asked).toHaveLength(2)
   expect(await readCachedToken(profile)).toMatchObject({ accessToken: "at-1", isSure: true })
+})
+
+test("after a restart, a `Date` that is behind doesn't renew the token's life", async () => {
+  const { profile, restart } = await beforeRestart()
+  restart(-1)
+  const { expiresAt = NaN } = (await readCachedToken(profile)) ?? {}
+  const now = Date.now.bind(Date)
+  const later = vi.spyOn(Date, "now").mockImplementation(() => now() + HOUR_MS / 2)
+  onTestFinished(() => later.mockRestore())
+
+  const session = await open({ profile })
+
+  expect((await session.getToken()).expiresAt).toBeLessThan(expiresAt + 10_000)
 })
 
 test("after a restart without a network, the stored token is returned", async () => {

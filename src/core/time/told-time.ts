@@ -44,6 +44,14 @@ export function believedOffset(
   return isWithin ? offset : null
 }
 
+/**
+ * True if a `Date` is further behind the member's time than clocks may differ. One of the two is
+ * wrong, so it refutes no pause. Believing it makes the current tokens younger.
+ */
+export function isBehind(time: ServerTime, at: Reading, { offsetMs }: ClockOffset): boolean {
+  return time.baseMs - wallBaseOf(at) - offsetMs > CLOCK_UNCERTAINTY_MS
+}
+
 /** The server told how far its clock is from the wall clock here. */
 export function learn(time: ServerTime, at: Reading, offset: ClockOffset): ServerTime {
   const baseMs = wallBaseOf(at) + offset.offsetMs

@@ -29,7 +29,7 @@ import {
   wallBaseOf,
 } from "../../core/time/server-time.ts"
 import { datePair } from "../../core/time/token-dates.ts"
-import { believedOffset, hearPeer, learn } from "../../core/time/told-time.ts"
+import { believedOffset, hearPeer, isBehind, learn } from "../../core/time/told-time.ts"
 
 export class ServerClock {
   readonly #clock: Clock
@@ -182,6 +182,16 @@ export class ServerClock {
     const at = this.read()
     const offset = believedOffset(this.#time, at, exchange, startedAt)
     if (offset !== null) this.#learn(at, offset)
+  }
+
+  /**
+   * Like {@link ServerClock.learn}, but ignores a `Date` that {@link isBehind}. If no new pair
+   * follows, that would renew the life of the current tokens.
+   */
+  learnUnlessBehind(exchange: Exchange, startedAt: Reading): void {
+    const at = this.read()
+    const offset = believedOffset(this.#time, at, exchange, startedAt)
+    if (offset !== null && !isBehind(this.#look(at), at, offset)) this.#learn(at, offset)
   }
 
   /**

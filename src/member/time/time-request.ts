@@ -90,7 +90,9 @@ export class TimeRequest {
     const exchange = await endpoint()?.requestTime?.(TIMEOUT_MS)
     this.#isAsking = false
     if (owner.isOver || this.#isSettled()) return
-    if (exchange != null) server.learn(exchange, startedAt)
+    // A guess is corrected either way, because waits start again for as long as the time is one.
+    if (exchange != null && server.sure) server.learnUnlessBehind(exchange, startedAt)
+    else if (exchange != null) server.learn(exchange, startedAt)
     log?.info("asked for the server's time", { known: this.#isSettled() })
     if (!this.#isSettled()) return
     stateMachine.tokens.timeChanged()

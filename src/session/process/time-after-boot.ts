@@ -41,7 +41,7 @@ export async function learnTimeAfterBoot(options: TimeAfterBootOptions): Promise
   const exchange =
     provider && (await Promise.race([requestServerTime(provider, TIMEOUT_MS, format), timeOut()]))
   if (exchange === null) return
-  server.learn(exchange, startedAt)
+  server.learnUnlessBehind(exchange, startedAt)
   log?.info("asked for the server's time after the machine's start", { known: server.sure })
 }
 

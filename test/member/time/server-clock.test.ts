@@ -444,6 +444,20 @@ describe("after the server has told the time", () => {
     expect(open().disputedMs).toBe(disputedMs)
   })
 
+  test.each([
+    ["a few seconds behind settles a disagreement", -5_000, 0],
+    ["an hour behind is ignored", -HOUR, MINUTE],
+  ])("a `Date` without a pair that is %s", (_, byMs, disputedMs) => {
+    const { clock, server } = told(0)
+    const nowMs = server.nowMs()
+    clock.jumpWall(MINUTE)
+
+    server.learnUnlessBehind(answer(nowMs + byMs, clock.wallMs()), server.read())
+
+    expect(nowMs - server.nowMs()).toBeLessThan(10_000)
+    expect(server.disputedMs).toBe(disputedMs)
+  })
+
   test("a backward jump doesn't take back a peer's later time", () => {
     const { clock, server } = told(0)
     server.acceptPeerTime(server.nowMs() + HOUR)
