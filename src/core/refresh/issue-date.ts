@@ -13,7 +13,10 @@ type Evidence = Pick<ClockReadings, "disputedMs" | "futureDates">
  * How much older the pair may be than its date says, in ms: it is dated later than this member
  * first saw it, or another clock is ahead. Usually 0.
  */
-export function issueDateErrorMs({ issuedAtMs }: TokenPair, at: Evidence): number {
+export function issueDateErrorMs(
+  { issuedAtMs }: Pick<TokenPair, "issuedAtMs">,
+  at: Evidence,
+): number {
   const seen = at.futureDates?.find((one) => one.issuedAtMs === issuedAtMs)
   return Math.max(issuedAtMs - Math.round(seen?.seenAtMs ?? issuedAtMs), at.disputedMs ?? 0)
 }

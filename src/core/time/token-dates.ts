@@ -1,5 +1,10 @@
-/** Decides from when the life of a token counts. */
+/**
+ * Dates every token by one rule: its life counts from the date of the pair that brought it, or from
+ * earlier if there is evidence against that date.
+ */
 
+import { lifeOfJwt } from "../oauth/answers/lifetime.ts"
+import { issueDateErrorMs } from "../refresh/issue-date.ts"
 import { CLOCK_UNCERTAINTY_MS } from "../refresh/timings.ts"
 import { isSettledBy, type SeenPair } from "./disagreement.ts"
 import { withDate } from "./future-dates.ts"
@@ -62,4 +67,54 @@ function settle(time: ServerTime, at: Reading, pair: SeenPair): ServerTime {
   const mayHaveStoodStill = source === "server" || disagreement.jumpedMs > 0
   const openMs = !pair.isOwn && mayHaveStoodStill ? disputedMs(time) : 0
   return disagree({ ...time, settledByPeersMs: settledByPeersMs + openMs }, at, 0)
+}
+
+/** How much older a pair's tokens may be than their dates say, in ms. Usually both are 0. */
+export interface DateErrors {
+  /** For what was dated by a member: the pair, and everything that counts from its date. */
+  readonly pairErrorMs: number
+  /** For a date of the server itself, such as an ID token's `exp`. */
+  readonly disputedMs: number
+}
+
+/**
+ * Returns how much older the tokens of a pair become when the next pair carries them over. The next
+ * pair has a date by the member's time, and settles a disagreement. So what is known against the
+ * old dates has to go into the tokens' own.
+ *
+ * @param before the time before it learnt from the response that brings the next pair.
+ */
+export function carriedErrors(
+  before: ServerTime,
+  after: ServerTime,
+  pair: { readonly issuedAtMs: number },
+): DateErrors {
+  const errorBy = (time: ServerTime): number =>
+    issueDateErrorMs(pair, { futureDates: time.futureDates, disputedMs: disputedMs(time) })
+  // A `Date` that sets the time back refutes no pause, and the tokens keep the age that they had.
+  const setBackMs = Math.round(before.baseMs - after.baseMs)
+  const pairErrorMs =
+    setBackMs > CLOCK_UNCERTAINTY_MS ? errorBy(before) + setBackMs : errorBy(after)
+  return { pairErrorMs, disputedMs: disputedMs(after) }
+}
+
+export interface DatedIdToken {
+  readonly idToken: string
+  /** See `TokenExtras.idTokenEndsAtMs`. */
+  readonly idTokenEndsAtMs?: number | undefined
+}
+
+/**
+ * Returns when an ID token expires, by the member's time. Its `exp` alone isn't enough, because
+ * that time stays behind the server's if no `Date` corrects it after a pause. So its life also
+ * counts from its pair's date, like that of an access token.
+ */
+export function idTokenEndMs(
+  { idToken, idTokenEndsAtMs }: DatedIdToken,
+  issuedAtMs: number,
+  errors: DateErrors,
+): number {
+  const { endsAtMs = 0, seconds = null } = lifeOfJwt(idToken) ?? {}
+  const byPairMs = idTokenEndsAtMs ?? issuedAtMs + (seconds ?? Infinity) * 1_000
+  return Math.min(endsAtMs - errors.disputedMs, byPairMs - errors.pairErrorMs)
 }

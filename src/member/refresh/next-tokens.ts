@@ -1,13 +1,14 @@
 /**
- * Decides which access tokens the next pair has. A refresh brings one, for the target that its
- * request named. The others are carried over from the previous pair while they are valid. The
- * newest refresh token is used in any case.
+ * Decides which tokens the next pair has. A refresh brings one access token, for the target that
+ * its request named, and perhaps an ID token. The others are carried over from the previous pair
+ * while they are valid. The newest refresh token is used in any case.
  */
 
 import { ASSUMED_LIFETIME_SECONDS, unverifiedJwtClaims } from "../../core/oauth/answers/lifetime.ts"
 import { isSameTarget, type TokenTarget } from "../../core/oauth/targets.ts"
 import type { TokenResponse } from "../../core/oauth/types.ts"
 import type { TokenPair } from "../../core/refresh/types.ts"
+import { type DateErrors, idTokenEndMs } from "../../core/time/token-dates.ts"
 import type { AccessBox, TokenExtras, OtherToken, TokenLife } from "../state/access-box.ts"
 
 interface NextTokens {
@@ -23,6 +24,8 @@ interface AnsweredRefresh {
    */
   readonly before: Pick<TokenPair, "generation" | "issuedAtMs" | "lifetimeMs" | "scope">
   readonly box: AccessBox | null
+  /** How much older those tokens may be than their dates say. */
+  readonly errors: DateErrors
   readonly tokens: TokenResponse
   /**
    * The target that the request named. Null if it named none, because the refresh was for the
@@ -32,23 +35,28 @@ interface AnsweredRefresh {
   readonly issuedAtMs: number
 }
 
-export function mergeRefreshedTokens({
-  before,
-  box,
-  issuedAtMs,
-  target,
-  tokens,
-}: AnsweredRefresh): NextTokens {
+export function mergeRefreshedTokens(refresh: AnsweredRefresh): NextTokens {
+  const { before, box, errors, issuedAtMs } = refresh
+  const next = mergeAccessTokens(refresh)
+  const idToken = box?.idToken ?? null
+  if (next.tokens.idToken !== undefined || idToken === null) return next
+  const idTokenEndsAtMs = idTokenEndMs({ ...box, idToken }, before.issuedAtMs, errors)
+  if (idTokenEndsAtMs <= issuedAtMs) return next
+  return { tokens: { ...next.tokens, idToken }, extras: { ...next.extras, idTokenEndsAtMs } }
+}
+
+function mergeAccessTokens(refresh: AnsweredRefresh): NextTokens {
+  const { before, box, errors, issuedAtMs, target, tokens } = refresh
   const since = before.generation + 1
   const isLiving = (life: TokenLife): boolean => life.issuedAtMs + life.lifetimeMs > issuedAtMs
-  const living = (box?.others ?? []).filter(isLiving)
+  const living = (box?.others ?? []).map((other) => aged(other, errors)).filter(isLiving)
   // An omitted scope means that it is the one that was asked for (RFC 6749 §5.1, §6).
   if (target === null) {
     const scope = tokens.scope ?? before.scope
     const lost = scopeLost([before.scope, box?.lostScope], scope)
     return { tokens: { ...tokens, scope }, extras: { others: living, ...lost } }
   }
-  const first = firstTokenFromBefore(before, box, issuedAtMs)
+  const first = firstTokenFromBefore(refresh)
   // If it is unknown for which API the new access token is, the token is dropped, because callers
   // must never get it. Another one is fetched when it is needed.
   if (target === undefined || tokens.accessToken === "" || isOfFirst(tokens, first.tokens, target))
@@ -66,6 +74,10 @@ export function mergeRefreshedTokens({
   }
   const others = [next, ...living.filter((other) => !isSameTarget(other.target, target))]
   return { tokens: { ...tokens, ...first.tokens }, extras: { ...first.extras, others } }
+}
+
+function aged<Life extends TokenLife>(life: Life, { pairErrorMs }: DateErrors): Life {
+  return { ...life, issuedAtMs: life.issuedAtMs - pairErrorMs }
 }
 
 /**
@@ -89,13 +101,12 @@ function scopeLost(
 type OwnTokens = Pick<TokenResponse, "accessToken" | "tokenType" | "expiresInSeconds" | "scope">
 
 /** The login's first token, taken over from the pair before, with the rest of its lifetime. */
-function firstTokenFromBefore(
-  before: AnsweredRefresh["before"],
-  box: AccessBox | null,
-  nowMs: number,
-): { readonly tokens: OwnTokens; readonly extras: TokenExtras } {
+function firstTokenFromBefore({ before, box, errors, issuedAtMs: nowMs }: AnsweredRefresh): {
+  readonly tokens: OwnTokens
+  readonly extras: TokenExtras
+} {
   const { generation: since, issuedAtMs, lifetimeMs, scope } = before
-  const life = box?.life ?? { since, issuedAtMs, lifetimeMs }
+  const life = aged(box?.life ?? { since, issuedAtMs, lifetimeMs }, errors)
   const leftMs = Math.max(0, life.issuedAtMs + life.lifetimeMs - nowMs)
   const { accessToken = "", tokenType = "Bearer" } = box ?? {}
   const expiresInSeconds = Math.floor(leftMs / 1_000)

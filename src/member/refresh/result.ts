@@ -36,7 +36,7 @@ import { hasRefreshParameters, type Crypto, type Identity } from "../../core/por
 import type { LoginNotesStore } from "../../core/ports/login-notes.ts"
 import type { SharedPrograms } from "../../core/ports/shared-programs.ts"
 import { withLoggableDelay } from "../../io/wire/released-failures.ts"
-import { trimTokensToFit, unexpiredPreviousIdToken, nextFacts } from "../state/access-box.ts"
+import { trimTokensToFit, nextFacts } from "../state/access-box.ts"
 import { encryptTokenPair } from "../state/encrypted-tokens.ts"
 import { type RefreshSecret, serializeRefreshSecret } from "../state/refresh-secret.ts"
 import { signResult } from "../state/signed-entries.ts"
@@ -275,8 +275,8 @@ export class ResultBuilder {
   ): ResultEntry {
     const { crypto, identity, stateMachine, self, server } = this.#options
     // Learns the time only from a response with tokens: the new pair replaces all times that were
-    // dated by the old clock.
-    server.learn(timed.exchange, timed.startedAt)
+    // dated by the old clock, and corrects those that it carries over.
+    const errors = server.learnAfter(currentPair, timed.exchange, timed.startedAt)
     const { clusterId } = stateMachine.state
     // An omitted field means that the value is unchanged (RFC 6749 §5.1, §6).
     const secret = this.#nextSecret(currentPair, tokens.refreshToken)
@@ -290,6 +290,7 @@ export class ResultBuilder {
     const next = mergeRefreshedTokens({
       before: currentPair,
       box,
+      errors,
       tokens,
       target: this.#options.targets.ofLock(key.lock),
       issuedAtMs,
@@ -306,7 +307,6 @@ export class ResultBuilder {
         tokens: {
           ...next.tokens,
           subject: tokens.subject ?? currentPair.subject,
-          idToken: tokens.idToken ?? unexpiredPreviousIdToken(box, server.nowMs()),
         },
       }),
       issuedAtMs,

@@ -9,7 +9,6 @@
  */
 
 import { accountNameFromIdToken } from "../../core/oauth/answers/account.ts"
-import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
 import { type ServerFields, serverFieldsIn } from "../../core/oauth/answers/server-fields.ts"
 import { isJsonObject } from "../../core/oauth/json.ts"
 import { isLoginRequest } from "../../core/oauth/login-request.ts"
@@ -82,6 +81,11 @@ export interface TokenExtras {
   readonly life?: TokenLife | undefined
   readonly others?: readonly OtherToken[] | undefined
   /**
+   * When the ID token expires, by the clock that dated this pair. Absent if that token came with
+   * this pair. Releases up to 0.12.0 leave it out.
+   */
+  readonly idTokenEndsAtMs?: number | undefined
+  /**
    * Permissions that the login once had, but that the newest response for its own target no longer
    * contained. Absent if there are none.
    */
@@ -102,7 +106,7 @@ export interface AccessBox extends LoginFacts, TokenExtras {
 export function serializeAccessBox(
   tokens: TokenResponse,
   facts: LoginFacts = {},
-  { life, lostScope, others = [] }: TokenExtras = {},
+  { idTokenEndsAtMs, life, lostScope, others = [] }: TokenExtras = {},
 ): string {
   const { accessToken, idToken = null, tokenType } = tokens
   const { account, dpopKey, given = [], isOwn, programKeys, programs = {} } = facts
@@ -125,6 +129,7 @@ export function serializeAccessBox(
     programKeys,
     programs: Object.keys(programs).length > 0 ? programs : undefined,
     idToken,
+    idTokenEndsAtMs,
     life,
     others: others.length > 0 ? others : undefined,
     lostScope,
@@ -141,7 +146,7 @@ export function readAccessBox(text: string): AccessBox | null {
   const { accessToken, account, dpopKey, finding, idToken, isOwn, request, tokenType } = value ?? {}
   const { given, life, lostScope, others, programKeys, programs, refreshesLate, target, targets } =
     value ?? {}
-  const { client, importedScope } = value ?? {}
+  const { client, idTokenEndsAtMs, importedScope } = value ?? {}
   const serverFields = serverFieldsIn({ ...value?.serverFields })
   if (typeof accessToken !== "string" || typeof tokenType !== "string") return null
   return {
@@ -153,6 +158,7 @@ export function readAccessBox(text: string): AccessBox | null {
     ...(isText(importedScope) && { importedScope }),
     ...(typeof account === "string" && { account }),
     ...((idToken === null || typeof idToken === "string") && { idToken }),
+    ...(Number.isFinite(idTokenEndsAtMs) && { idTokenEndsAtMs }),
     ...(isTarget(target) && { target }),
     ...(Array.isArray(targets) && { targets: targets.filter(isTarget) }),
     ...(Array.isArray(given) && { given }),
@@ -221,15 +227,6 @@ export function nextFacts(
 ): LoginFacts {
   const account = accountNameFromIdToken(idToken) ?? box?.account
   return { ...box, account, serverFields, programs }
-}
-
-/**
- * Returns the previous pair's ID token, for a refresh that brings none. Undefined if it has expired
- * at `nowMs`, or if there is none.
- */
-export function unexpiredPreviousIdToken(box: AccessBox | null, nowMs: number): string | undefined {
-  const idToken = box?.idToken ?? undefined
-  return idToken !== undefined && (jwtExpiryMs(idToken) ?? 0) > nowMs ? idToken : undefined
 }
 
 // Limits the size of a token pair in the log. If the tokens are too long, the ID token is left out

@@ -4,7 +4,6 @@
  */
 
 import { omitUndefined } from "../../core/base/defined.ts"
-import { jwtExpiryMs } from "../../core/oauth/answers/lifetime.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { keptAfterRefusalUntilMs } from "../../core/refresh/planner/refusals.ts"
 import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
@@ -21,6 +20,7 @@ import type {
   RefreshHoldTimes,
   CurrentIdToken,
 } from "../../core/ports/coordinator.ts"
+import { type DatedIdToken, idTokenEndMs } from "../../core/time/token-dates.ts"
 import type { ServerClock } from "../time/server-clock.ts"
 import type { TokenLife } from "./access-box.ts"
 import { refreshableFromMs } from "./refresh-window.ts"
@@ -127,7 +127,7 @@ export class AccessTokens {
         dpopKey: isBound ? dpopKey : undefined,
         account,
         lostScope,
-        idToken: idToken == null ? idToken : this.#idToken(idToken),
+        idToken: idToken == null ? idToken : this.#idToken({ ...box, idToken }, pair, aheadMs),
         since: life?.since,
         target,
         targets,
@@ -188,8 +188,9 @@ export class AccessTokens {
     }
   }
 
-  #idToken(text: string): CurrentIdToken {
-    return { text, ...this.#endAt(jwtExpiryMs(text) ?? 0) }
+  #idToken(token: DatedIdToken, { issuedAtMs }: TokenPair, pairErrorMs: number): CurrentIdToken {
+    const errors = { pairErrorMs, disputedMs: this.#options.server.disputedMs }
+    return { text: token.idToken, ...this.#endAt(idTokenEndMs(token, issuedAtMs, errors)) }
   }
 
   /** Converts a time of the server to this machine's clocks. */

@@ -7,7 +7,7 @@ import { tryOrNull } from "../../core/base/errors.ts"
 import { CLOCK_JUMP_THRESHOLD_MS } from "../../core/base/wall-jumps.ts"
 import { type ClockOffset, TIME_MS_MAX } from "../../core/oauth/answers/headers.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
-import type { ClockReadings } from "../../core/refresh/types.ts"
+import type { ClockReadings, TokenPair } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { BlobStore } from "../../core/ports/storage.ts"
@@ -28,7 +28,7 @@ import {
   unconfirmedMs,
   wallBaseOf,
 } from "../../core/time/server-time.ts"
-import { datePair } from "../../core/time/token-dates.ts"
+import { carriedErrors, type DateErrors, datePair } from "../../core/time/token-dates.ts"
 import { believedOffset, hearPeer, isBehind, learn } from "../../core/time/told-time.ts"
 
 export class ServerClock {
@@ -182,6 +182,17 @@ export class ServerClock {
     const at = this.read()
     const offset = believedOffset(this.#time, at, exchange, startedAt)
     if (offset !== null) this.#learn(at, offset)
+  }
+
+  /**
+   * Like {@link ServerClock.learn}, for the pair after this one.
+   *
+   * @returns see {@link carriedErrors}.
+   */
+  learnAfter(pair: TokenPair, exchange: Exchange, startedAt: Reading | null): DateErrors {
+    const before = this.#look()
+    this.learn(exchange, startedAt)
+    return carriedErrors(before, this.#time, pair)
   }
 
   /**

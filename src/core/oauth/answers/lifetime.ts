@@ -102,7 +102,8 @@ export function jwtExpiryMs(token: string): number | null {
   return lifeOfJwt(token)?.endsAtMs ?? null
 }
 
-function lifeOfJwt(token: string): Lifetime["jwt"] {
+/** Like {@link jwtExpiryMs}, and how long the JWT lives from its `iat`. */
+export function lifeOfJwt(token: string): Lifetime["jwt"] {
   const { exp, iat } = unverifiedJwtClaims(token)
   if (typeof exp !== "number" || !(exp > 0 && exp <= UNIX_SECONDS_MAX)) return null
   const seconds = typeof iat === "number" && iat < exp ? exp - iat : null
