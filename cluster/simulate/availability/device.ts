@@ -61,6 +61,8 @@ export class Device {
   readonly #processes: Processes
   #application: Application | null = null
   #bootedAtMs = 0
+  /** How far the wall clock was set since the machine's start, in ms. */
+  #jumpedMs = 0
 
   constructor(options: DeviceOptions) {
     this.#options = options
@@ -157,6 +159,7 @@ export class Device {
     this.#application?.clock.stop()
     this.#application = null
     this.#bootedAtMs = this.#options.world.scheduler.nowMs
+    this.#jumpedMs = 0
     for (const profile of this.#profiles) profile.crashMachine()
   }
 
@@ -175,6 +178,13 @@ export class Device {
     for (const profile of this.#profiles) profile.wake()
   }
 
+  /** Sets the machine's wall clock. */
+  jumpClock(ms: number): void {
+    this.#jumpedMs += ms
+    for (const clock of this.#clocks) clock.jumpWall(ms)
+    for (const profile of this.#profiles) profile.jumpClock(ms)
+  }
+
   /** Does what `login({ standby: true })` does once the user has authorized it. */
   async logInStandby(tokens: TokenResponse): Promise<void> {
     const { clock, fallback } = this.application
@@ -186,7 +196,7 @@ export class Device {
     const { clock, world } = this.#options
     return memberClock(world.scheduler, {
       ...clock,
-      wallOffsetMs: WORLD_EPOCH_MS + (clock?.skewMs ?? 0),
+      wallOffsetMs: WORLD_EPOCH_MS + (clock?.skewMs ?? 0) + this.#jumpedMs,
       bootedAtMs: this.#bootedAtMs,
       pausedMs: this.member.pausedMs,
       detectsBusyLoop: true,

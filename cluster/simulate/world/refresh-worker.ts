@@ -110,8 +110,9 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   async requestTime(clock: Clock): Promise<Exchange | null> {
     const startedAtMs = clock.wallMs()
     if ((await this.tryConnection(clock)) !== null) return null
-    const date = new Date(WORLD_EPOCH_MS + this.#world.scheduler.nowMs).toUTCString()
-    const headers = this.#world.route().hidesDate === true ? [] : [["date", date] as const]
+    const { dateErrorMs = 0, hidesDate = false, timeErrorMs = dateErrorMs } = this.#world.route()
+    const date = new Date(WORLD_EPOCH_MS + this.#world.scheduler.nowMs + timeErrorMs).toUTCString()
+    const headers = hidesDate ? [] : [["date", date] as const]
     const response = { status: 200, headers, body: new Uint8Array(), complete: true }
     const times = { startedAtMs, finishedAtMs: clock.wallMs() }
     return { ...times, connected: true, bodySent: true, response, failure: null }

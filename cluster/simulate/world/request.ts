@@ -36,6 +36,10 @@ export interface RouteFaults {
   readonly long: number
   /** True if no response has a `Date` header. */
   readonly hidesDate?: boolean
+  /** How far the `Date` of the token endpoint is ahead, in ms. */
+  readonly dateErrorMs?: number
+  /** The same for the response to a request for the time. @defaultValue `dateErrorMs` */
+  readonly timeErrorMs?: number
 }
 
 /** Nothing goes wrong on the way. */
@@ -165,7 +169,9 @@ export class SimulatedRequest<M = SimulatedMember> {
   }
 
   #respond(answer: ServerAnswer, next: string | null, slowMs: number): void {
-    const date = new Date(WORLD_EPOCH_MS + this.#world.scheduler.nowMs + slowMs).toUTCString()
+    const { dateErrorMs = 0 } = this.#world.route()
+    const dateMs = WORLD_EPOCH_MS + this.#world.scheduler.nowMs + slowMs + dateErrorMs
+    const date = new Date(dateMs).toUTCString()
     this.#after([slowMs + 1, slowMs + 80], () => this.#hear(answer, next, date))
   }
 

@@ -90,6 +90,8 @@ export interface ServerFaults {
   readonly isWrong: boolean
   /** Adds an ID token for this account to each response. @defaultValue there is no ID token */
   readonly subject?: string | undefined
+  /** Returns further claims of such an ID token. @defaultValue it has none */
+  readonly idTokenClaims?: (() => object) | undefined
 }
 
 /** Nothing goes wrong. */
@@ -434,13 +436,15 @@ class Server implements SimulatedServer {
 
   /** `refreshToken` is null if the one that was sent stays valid. */
   #granted(accessToken: string, refreshToken: string | null): ServerAnswer {
-    const { terse, narrows, garbage, subject } = this.#faults
+    const { terse, narrows, garbage, subject, idTokenClaims } = this.#faults
     const whole = answer(200, {
       access_token: accessToken,
       ...(terse ? {} : { token_type: "Bearer", expires_in: this.#options.lifetimeSeconds }),
       ...(refreshToken === null ? {} : { refresh_token: refreshToken }),
       ...(narrows ? { scope: "read" } : {}),
-      ...(subject === undefined ? {} : { id_token: idToken(subject) }),
+      ...(subject === undefined
+        ? {}
+        : { id_token: idToken({ sub: subject, ...idTokenClaims?.() }) }),
     })
     return garbage === null ? whole : spoilt(whole, garbage)
   }
@@ -480,9 +484,9 @@ export function outageAnswer({
   }
 }
 
-function idToken(sub: string): string {
+function idToken(claims: object): string {
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url")
-  return `${part({ alg: "none" })}.${part({ sub })}.`
+  return `${part({ alg: "none" })}.${part(claims)}.`
 }
 
 function spoilt(whole: ServerAnswer, garbage: Garbage): ServerAnswer {

@@ -13,7 +13,7 @@ import { connectToPrimary, type IpcLink } from "../../../src/io/machine/ipc/clie
 import { type IpcServer, serveProfile } from "../../../src/io/machine/ipc/primary-socket.ts"
 import { listenAt } from "../../../src/io/machine/ipc/socket-file.ts"
 import { profileDirectory } from "../../../src/io/machine/profile.ts"
-import type { CurrentToken } from "../../../src/core/ports/coordinator.ts"
+import type { Coordinator, CurrentToken } from "../../../src/core/ports/coordinator.ts"
 import { FrameDecoder } from "../../../src/io/wire/frame.ts"
 import { testDirectory } from "../storage/directory.ts"
 import { FakeMember } from "./fake-member.ts"
@@ -36,7 +36,7 @@ interface Served {
 /** Serves a member at a socket. */
 export function serveAt(
   socket: string,
-  member: FakeMember,
+  member: Coordinator,
   ready: Promise<void> = Promise.resolve(),
 ): Promise<IpcServer> {
   return serveProfile({ path: dirname(socket), socket, hostSecret: null }, member, ready, () => {})
