@@ -8,7 +8,7 @@
  *
  * An overloaded server may use the token for any request that it fails, so these resends are few,
  * and a probe postpones them while a gateway says that the server is away (`resend-probe.ts`).
- * docs/concepts/guarantees.md states what they can cost.
+ * docs/internals/invariants.md states what they can cost.
  */
 
 import { GATEWAY_TIMEOUT_CAUSE, meaningOfCause } from "../../oauth/answers/http-status.ts"
