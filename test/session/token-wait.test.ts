@@ -33,3 +33,35 @@ test("a rejection ends the wait if a leader confirms it late, and without an eve
 
   expect(await error).toMatchObject({ code: "CLIENT_REFUSED" })
 })
+
+test.for([
+  [2_000, { generation: 3 }],
+  [10_000, { code: "NO_VALID_TOKEN" }],
+] as const)(
+  "an untrusted certificate doesn't end the wait just as the next attempt begins (token after %i ms)",
+  async ([afterMs, result]) => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+    const wait = new TokenWait({
+      clock: systemClock,
+      timeoutMs: 30_000,
+      target: null,
+      seen: { epoch: 1, generation: 2 },
+      force: false,
+      status: () => ({
+        ...INITIAL_CLUSTER_STATUS,
+        cause: "DEPTH_ZERO_SELF_SIGNED_CERT",
+        leader: "desk",
+      }),
+      best: () => null,
+      canRecoverFrom: () => false,
+      refreshesWithoutQuorum: () => false,
+    })
+    const outcome = wait.token.catch((thrown: unknown) => thrown)
+
+    await vi.advanceTimersByTimeAsync(afterMs)
+    wait.happened({ type: "token", token: { epoch: 1, generation: 3 } as never })
+
+    expect(await outcome).toMatchObject(result)
+  },
+)

@@ -17,6 +17,7 @@ import {
   QUORUM_SEARCH_MS,
   shouldFailFast,
 } from "../../core/status/fail-fast.ts"
+import { isLocalFailure } from "../../core/status/advice.ts"
 import { isOlder, type TokenVersion } from "../../core/refresh/types.ts"
 import { appOutdatedError } from "../../core/base/errors.ts"
 import {
@@ -147,13 +148,16 @@ export class TokenWait {
    * or a peer. The status still has the cause of the last failure meanwhile. The wait for peers is
    * limited, because the primary process of an older release may plan no attempt at all.
    */
-  #isTakingLock({ holder, members, nextAttemptAt, storageWitness }: ClusterStatus): boolean {
+  #isTakingLock(status: ClusterStatus): boolean {
+    const { cause, holder, members, nextAttemptAt, storageWitness } = status
     const nowMs = this.#options.clock.nowMs()
     const isDue = holder === null && nextAttemptAt === null
     this.#dueSinceMs = isDue ? (this.#dueSinceMs ?? nowMs) : null
     if (this.#dueSinceMs === null) return false
     if (storageWitness === "ok") return true
-    return members.length > 1 && nowMs < this.#dueSinceMs + QUORUM_SEARCH_MS
+    // Even a sole member needs a moment, and may try this caller's proxy or authorities next.
+    const isRetried = members.length > 1 || isLocalFailure(cause ?? "")
+    return isRetried && nowMs < this.#dueSinceMs + QUORUM_SEARCH_MS
   }
 
   #attempted(event: AttemptEvent): void {
