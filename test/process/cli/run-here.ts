@@ -77,12 +77,15 @@ async function run(
       if (name !== input.redirected) Object.assign(stream, TERMINAL)
   // Some commands start themselves again.
   const program = [process.execPath, programOf("packages/cli/src/entry.ts")]
-  const restore = replaced({ argv: program, env: environment, stdin, stdout, stderr })
+  const restore = replaced({ argv: program, stdin, stdout, stderr })
+  const before = { ...process.env }
+  setEnvironment(environment)
   try {
     const code = await start(argv, process)
     return { code, stdout: stdout.text, stderr: stderr.text }
   } finally {
     restore()
+    setEnvironment(before)
     // A command caches the keychain's keys for the life of its process.
     Reflect.deleteProperty(globalThis, Symbol.for("quorate.command-keys"))
   }
@@ -109,6 +112,15 @@ class Printed extends Writable {
     this.text += chunk.toString()
     void this.heard(chunk.toString())
     done()
+  }
+}
+
+/** Changes the real variables, because child processes don't inherit a replaced `process.env`. */
+function setEnvironment(variables: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys({ ...process.env, ...variables })) {
+    const value = variables[name]
+    if (value === undefined) delete process.env[name]
+    else process.env[name] = value
   }
 }
 
