@@ -15,10 +15,11 @@ import type { StoreUrl } from "./store-url.ts"
  * use the same names. Invalid certificates are rejected, whatever the environment says.
  */
 export function readStoreTlsOptions({ host, params }: StoreUrl): ConnectionOptions {
-  const files = { ca: params.get("cacert"), cert: params.get("cert"), key: params.get("key") }
-  const named = Object.entries(files).flatMap(([name, path]) =>
-    path === null ? [] : [[name, readNamedFile(path)] as const],
-  )
+  const files = { ca: "cacert", cert: "cert", key: "key" }
+  const named = Object.entries(files).flatMap(([name, parameter]) => {
+    const path = params.get(parameter)
+    return path === null ? [] : [[name, readNamedFile(parameter, path)] as const]
+  })
   return {
     rejectUnauthorized: true,
     // TLS doesn't accept an IP address as a server name.
@@ -27,12 +28,13 @@ export function readStoreTlsOptions({ host, params }: StoreUrl): ConnectionOptio
   }
 }
 
-function readNamedFile(path: string): string {
+/** The error omits the path, because a user may have put the key itself in its place. */
+function readNamedFile(parameter: string, path: string): string {
   try {
     return readFileSync(path, "utf8")
   } catch (error) {
     throw invalidOption(
-      `can't read ${path}, which the store's URL names (${errorCodeOrNull(error)})`,
+      `can't read the file that \`${parameter}\` in the store's URL names (${errorCodeOrNull(error)})`,
     )
   }
 }
