@@ -72,7 +72,7 @@ export async function serveAll(
   const known = logins()
   const note = (text: string): void => void (options.silent === true || output.note(text))
   own.notes.forEach(note)
-  readOrCreateClientSecret(CLIENTS, DEFAULT_CLIENT)
+  readOrCreateClientSecret(clientsFolder(), DEFAULT_CLIENT)
   const remote = (name: string): RemoteMcpServer | null => {
     const found = logins().find((login) => nameOf(login) === name)
     if (found === undefined) return null
@@ -81,7 +81,7 @@ export async function serveAll(
     const http = new HttpClient(new URL(found.asked.url), access, own.headers, hasCookies)
     return new HttpBridge(http, own.isIgnored)
   }
-  const served = await serveMcpServers({ place, clients: CLIENTS, remote })
+  const served = await serveMcpServers({ place, clients: clientsFolder(), remote })
   const { url } = served
   reloadAtHangup()
   try {
@@ -142,12 +142,12 @@ export async function secret(
   { revoke = false }: { readonly revoke?: boolean },
 ): Promise<void> {
   if (revoke) {
-    revokeClient(CLIENTS, DEFAULT_CLIENT)
+    revokeClient(clientsFolder(), DEFAULT_CLIENT)
     const text = "The secret is revoked. For a new one: quorate mcp secret"
     return output.answer({ revoked: true }, text)
   }
-  const value = readOrCreateClientSecret(CLIENTS, DEFAULT_CLIENT)
+  const value = readOrCreateClientSecret(clientsFolder(), DEFAULT_CLIENT)
   output.answer({ secret: value }, value)
 }
 
-const CLIENTS = join(remotesDirectory(), "clients")
+const clientsFolder = (): string => join(remotesDirectory(), "clients")
