@@ -2,14 +2,20 @@
  * What a session offers beyond the public `Session`. Packages use it through plugin/handover.ts.
  */
 
-import type { TokenResponse } from "../core/oauth/types.ts"
+import type { ProviderSettings, TokenResponse } from "../core/oauth/types.ts"
 import type { ExportTarget } from "../core/ports/commands.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Epoch } from "../core/refresh/types.ts"
 import type { LoginOptions, Removal, ServerTokens, Token } from "./types.ts"
 
-/** What the server said about the login, apart from its tokens. */
-export type LoginFacts = Pick<CurrentToken, "serverFields" | "target" | "targets">
+/** What is known about the login and its server, apart from its tokens. */
+export interface LoginFacts extends Pick<
+  CurrentToken,
+  "earlyRefreshMs" | "hasOneToken" | "serverFields" | "target" | "targets"
+> {
+  /** Absent if it isn't known here. */
+  readonly server?: Pick<ProviderSettings, "issuer" | "tokenEndpoint"> | undefined
+}
 
 /** Gets an access token that came without a refresh token, which no cluster can keep. */
 export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>

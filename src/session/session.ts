@@ -463,8 +463,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   loginFacts(): LoginFacts {
-    const { serverFields, target, targets } = this.#parts.coordinator.token() ?? {}
-    return { serverFields, target, targets }
+    const token = this.#parts.coordinator.token()
+    const { earlyRefreshMs, hasOneToken, serverFields, target, targets } = token ?? {}
+    const server = token?.client ?? this.#provider.settings() ?? undefined
+    return { earlyRefreshMs, hasOneToken, server, serverFields, target, targets }
   }
 
   async exportLogin(target: ExportTarget): Promise<void> {

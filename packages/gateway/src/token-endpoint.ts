@@ -13,25 +13,26 @@ import { isDpopBound } from "#http/authorization"
 import { raceWithAbort } from "#internal/session/keep-alive"
 import type { JsonObject } from "#oauth/json"
 import { loginFactsOf } from "#plugin/handover"
-import type { Token } from "#api/types"
 import type { Permit } from "./access.ts"
 import type { AccountService } from "./accounts.ts"
 import { finishInterruptedMoves } from "./adopted.ts"
 import { isSharedClient } from "./clients.ts"
 import { rewriteHintForCli } from "./command-words.ts"
+import { PLACEHOLDER_EXPIRY_FIELDS, TOKEN_PATH } from "./oauth-constants.ts"
 import type { OAuthForm } from "./oauth-form.ts"
+import { OneTokenServers } from "./one-token-servers.ts"
 import { noteRequest } from "./program-notes.ts"
 import { requestsNarrowerScope, targetForRequest } from "./requested-target.ts"
+import {
+  expiryBeforeRefresh,
+  type ExpiryRule,
+  realExpiry,
+  type StatedToken,
+} from "./stated-expiry.ts"
 import { cliPrefixForProfile } from "./user-logins.ts"
 
-export const TOKEN_PATH = "/oauth/token"
 export const REVOCATION_PATH = "/oauth/revoke"
 
-/**
- * Programs ask up to five minutes before a token expires. If the new token ended sooner than that,
- * they would ask again at once.
- */
-const MIN_TTL_MS = 330_000
 /**
  * How long to wait for a token before answering "try again later", in ms. Programs soon give up a
  * request, and repeat it by themselves.
@@ -39,11 +40,6 @@ const MIN_TTL_MS = 330_000
 const WAIT_MS = 5_000
 /** A program that asks again within this time, in ms, hasn't received the last response. */
 const SEEN_MS = 60_000
-/**
- * The lifetime of a placeholder, for programs that expect one. Some save it, and `release` removes
- * it again.
- */
-export const PLACEHOLDER_EXPIRY_FIELDS = { refresh_token_expires_in: 15_552_000 } as const
 
 const LOG_IN = "run `quorate login`"
 const SEE_STATUS = "`quorate status` says how to log in again"
@@ -113,11 +109,13 @@ interface GivenToken {
   readonly atMs: number
   /** False if the program got this token because its API had rejected the one before. */
   readonly mayBeRefused: boolean
+  readonly isOverdue: boolean
 }
 
 export class TokenEndpoint {
   /** The last token that each client got for each target. */
   readonly #given = new Map<string, GivenToken>()
+  readonly #oneTokenServers = new OneTokenServers()
 
   async refresh(
     form: OAuthForm,
@@ -175,11 +173,18 @@ export class TokenEndpoint {
         "invalid_target",
         "the login does not cover this API: see --target",
       )
-    const { session, tokens } = await service.tokens.sourceFor(service.session, target)
+    const source = await service.tokens.sourceFor(service.session, target)
     const key = `${permit.account} ${permit.client} ${target === null ? "" : keyOfTarget(target)}`
-    const rejected = this.#tokenRefusedByApi(key, form)
-    const wish = { minTtlMs: MIN_TTL_MS, rejected, timeoutMs: WAIT_MS, signal }
-    const token = await session.getToken(wish)
+    const untilMs = performance.now() + WAIT_MS
+    // The primary process of an older release doesn't say when it refreshes.
+    const rule = (await this.#oneTokenServers.includes(facts))
+      ? expiryBeforeRefresh(source, () => loginFactsOf(service.session).earlyRefreshMs ?? 0)
+      : realExpiry(source)
+    const given = this.#given.get(key)
+    const rejected = given && tokenRefusedByApi(given, form, rule)
+    const overdue = given?.isOverdue === true ? given.accessToken : undefined
+    const stated = await rule.tokenFor({ overdue, rejected, signal, untilMs })
+    const { token } = stated
     if (!permit.holds) return LOGIN_HAS_MOVED
     if (isDpopBound(token))
       return oauthErrorResponse(
@@ -187,13 +192,12 @@ export class TokenEndpoint {
         "invalid_request",
         "the login's tokens are bound to a key (DPoP)",
       )
-    this.#rememberGiven(key, token, rejected !== undefined)
+    this.#rememberGiven(key, stated, rejected !== undefined)
     const body = {
       ...loginFactsOf(service.session).serverFields,
       access_token: token.accessToken,
       token_type: token.tokenType,
-      // Go's library takes 0 for a token that never ends.
-      expires_in: Math.max(1, Number(tokens.json(token)["expires_in"])),
+      expires_in: stated.expiresInSeconds,
       refresh_token: placeholder,
       ...PLACEHOLDER_EXPIRY_FIELDS,
       // Some libraries fail if the response names more scopes than they asked for.
@@ -203,21 +207,27 @@ export class TokenEndpoint {
     return { status: 200, body }
   }
 
-  /**
-   * Returns the token that an API has rejected, as far as the request shows that. Codex says so in
-   * its request. Other programs just ask again while their token is still valid. A script that asks
-   * at each start does the same, and must not cause a refresh each time. So after a program got a
-   * token in place of a rejected one, asking again no longer counts as a rejection.
-   */
-  #tokenRefusedByApi(key: string, form: OAuthForm): string | undefined {
-    const given = this.#given.get(key)
-    const isSaid = form["refresh_reason"] === "unauthorized_recovery"
-    const isLate = performance.now() - (given?.atMs ?? Infinity) >= SEEN_MS
-    return isSaid || (isLate && given?.mayBeRefused === true) ? given?.accessToken : undefined
+  #rememberGiven(key: string, { isOverdue, token }: StatedToken, inPlace: boolean): void {
+    const [{ accessToken }, before] = [token, this.#given.get(key)]
+    const first = { accessToken, atMs: performance.now(), mayBeRefused: !inPlace }
+    this.#given.set(key, { ...(before?.accessToken === accessToken ? before : first), isOverdue })
   }
+}
 
-  #rememberGiven(key: string, { accessToken }: Token, inPlace: boolean): void {
-    if (this.#given.get(key)?.accessToken === accessToken) return
-    this.#given.set(key, { accessToken, atMs: performance.now(), mayBeRefused: !inPlace })
-  }
+/**
+ * Returns the token that an API has rejected, as far as the request shows that. Codex says so in
+ * its request. Other programs just ask again long before the stated expiry. A script that asks at
+ * each start does the same, and must not cause a refresh each time. So after a program got a token
+ * in place of a rejected one, asking again no longer counts as a rejection.
+ */
+function tokenRefusedByApi(
+  { accessToken, atMs, mayBeRefused }: GivenToken,
+  form: OAuthForm,
+  rule: ExpiryRule,
+): string | undefined {
+  const isSaid = form["refresh_reason"] === "unauthorized_recovery"
+  const isLate = performance.now() - atMs >= SEEN_MS
+  return isSaid || (isLate && mayBeRefused && !rule.mayBeExpiring(accessToken))
+    ? accessToken
+    : undefined
 }

@@ -112,6 +112,10 @@ export interface TokenEndpoint {
    */
   requestTime?(timeoutMs: number, format?: RequestFormat): Promise<Exchange | null>
   /**
+   * True if `prepare` has recognised a server at which a refresh revokes the previous access token.
+   */
+  hasOneToken?(): boolean
+  /**
    * Judges a recorded exchange. The result depends only on the record. Never rejects.
    *
    * @param format as for `tryConnection`.

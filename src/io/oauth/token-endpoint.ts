@@ -78,6 +78,8 @@ interface Context extends TokenEndpointOptions {
   readonly bound: DpopRefresh
   readonly client: Client
   readonly metadata: MetadataCache
+  /** See {@link TokenEndpoint.hasOneToken}. */
+  hasOneToken?: boolean
 }
 
 export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndpoint> {
@@ -107,6 +109,7 @@ export function tokenEndpoint(options: TokenEndpointOptions): Required<TokenEndp
         .then((url) => sendProbe(url, signal, format))
         .catch(() => null),
     requestTime: (timeoutMs, format) => requestServerTime(settings, timeoutMs, format),
+    hasOneToken: () => context.hasOneToken === true,
     async interpret(exchange, format) {
       const plain = decompressed(exchange)
       const judged = context.bound.judge(
@@ -191,7 +194,8 @@ async function prepareRefresh(
     settings.tokenEndpoint === null
       ? await context.metadata.get(settings.issuer ?? "", format)
       : null
-  if (target !== null && (metadata?.known ?? serverOfSettings(settings))?.hasOneToken !== undefined)
+  context.hasOneToken = (metadata?.known ?? serverOfSettings(settings))?.hasOneToken === true
+  if (target !== null && context.hasOneToken)
     throw new QuorateError(
       "TARGET_REFUSED",
       "refused",

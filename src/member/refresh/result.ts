@@ -273,7 +273,7 @@ export class ResultBuilder {
     key: AttemptKey,
     replaced: boolean,
   ): ResultEntry {
-    const { crypto, identity, stateMachine, self, server } = this.#options
+    const { crypto, endpoint, identity, stateMachine, self, server } = this.#options
     // Learns the time only from a response with tokens: the new pair replaces all times that were
     // dated by the old clock, and corrects those that it carries over.
     const errors = server.learnAfter(currentPair, timed.exchange, timed.startedAt)
@@ -286,7 +286,8 @@ export class ResultBuilder {
     const isLate = box?.refreshesLate === true || failureDetails?.refusals?.reason === "early"
     const known = nextFacts(box, tokens, this.#options.programs?.known())
     const notes = omitUndefined(this.#options.notes?.known(currentPair.epoch) ?? {})
-    const facts = { ...known, ...notes, ...(isLate && { refreshesLate: true }) }
+    const hasOneToken = known.hasOneToken === true || endpoint()?.hasOneToken?.()
+    const facts = { ...known, ...notes, hasOneToken, ...(isLate && { refreshesLate: true }) }
     const next = mergeRefreshedTokens({
       before: currentPair,
       box,

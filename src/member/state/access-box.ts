@@ -51,6 +51,11 @@ export interface LoginFacts extends LoginNotes {
    * Otherwise absent.
    */
   readonly refreshesLate?: boolean | undefined
+  /**
+   * True if the server's metadata has shown that a refresh revokes the previous access token.
+   * Releases up to 0.12.0 leave it out.
+   */
+  readonly hasOneToken?: boolean | undefined
   /** The additional fields in the newest response of the server that had any. */
   readonly serverFields?: ServerFields | undefined
   /** What the devices tell each other about their programs. Releases up to 0.4.0 leave it out. */
@@ -123,6 +128,7 @@ export function serializeAccessBox(
     targets,
     given: given.length > 0 ? given : undefined,
     refreshesLate: refreshesLate === true || undefined,
+    hasOneToken: facts.hasOneToken === true || undefined,
     serverFields,
     request,
     finding,
@@ -146,7 +152,7 @@ export function readAccessBox(text: string): AccessBox | null {
   const { accessToken, account, dpopKey, finding, idToken, isOwn, request, tokenType } = value ?? {}
   const { given, life, lostScope, others, programKeys, programs, refreshesLate, target, targets } =
     value ?? {}
-  const { client, idTokenEndsAtMs, importedScope } = value ?? {}
+  const { client, hasOneToken, idTokenEndsAtMs, importedScope } = value ?? {}
   const serverFields = serverFieldsIn({ ...value?.serverFields })
   if (typeof accessToken !== "string" || typeof tokenType !== "string") return null
   return {
@@ -171,6 +177,7 @@ export function readAccessBox(text: string): AccessBox | null {
     ...(Array.isArray(others) && { others: others.filter(isOther) }),
     ...(typeof lostScope === "string" && { lostScope }),
     ...(refreshesLate === true && { refreshesLate }),
+    ...(hasOneToken === true && { hasOneToken }),
   }
 }
 
@@ -198,17 +205,16 @@ function isOther(value: unknown): value is OtherToken {
 }
 
 /** The facts of a new login. */
-export function newFacts(
-  { importedScope, isOwn, request, target, targets, terms: refreshParameters, tokens }: LoginTokens,
-  programs?: PlaceholdersByDevice,
-): LoginFacts {
+export function newFacts(login: LoginTokens, programs?: PlaceholdersByDevice): LoginFacts {
+  const { hasOneToken, importedScope, isOwn, request, target, targets, tokens } = login
   const account = accountNameFromIdToken(tokens.idToken) ?? undefined
   const { serverFields } = tokens
-  const { client, dpopKey } = refreshParameters ?? {}
+  const { client, dpopKey } = login.terms ?? {}
   return {
     isOwn,
     dpopKey,
     client,
+    hasOneToken,
     importedScope,
     account,
     target,

@@ -6,6 +6,7 @@
 import { omitUndefined } from "../../core/base/defined.ts"
 import { serverOfSettings } from "../../core/oauth/servers/find.ts"
 import { keptAfterRefusalUntilMs } from "../../core/refresh/planner/refusals.ts"
+import { earlyRefreshMs } from "../../core/refresh/planner/schedule.ts"
 import { REFRESHES_MAX, earliestRefreshTimes } from "../../core/refresh/state/refresh-limit.ts"
 import { lacksRefreshToken } from "../../core/refresh/state/members.ts"
 import {
@@ -106,6 +107,7 @@ export class AccessTokens {
     const { life, others = [], serverFields, target, targets } = box
     // A server without DPoP binds nothing, whatever it was asked for.
     const isBound = tokenType.toLowerCase() === "dpop"
+    const hasOneToken = box.hasOneToken === true || this.#hasOneToken()
     const fromMs = this.#refreshableFromMs(pair) - aheadMs
     const held = (of: Pick<TokenLife, "since" | "issuedAtMs">): RefreshHoldTimes =>
       this.#heldUntil(
@@ -135,7 +137,9 @@ export class AccessTokens {
         client: box.client,
         isUnconfigured: this.#isUnconfigured(pair) || undefined,
         requestedScope: box.request === undefined ? box.importedScope : (box.request.scope ?? ""),
-        halfLifeMs: this.#hasOneToken() ? undefined : pair.lifetimeMs / 2,
+        halfLifeMs: hasOneToken ? undefined : pair.lifetimeMs / 2,
+        hasOneToken: hasOneToken || undefined,
+        earlyRefreshMs: earlyRefreshMs(pair),
       }),
       ...(others.length > 0 && {
         others: others.map(({ issuedAtMs, ...other }) => ({
@@ -148,7 +152,7 @@ export class AccessTokens {
     }
   }
 
-  /** True if the server invalidates a login's access token when it issues the next one. */
+  /** True if the server's address shows that a refresh revokes the previous access token. */
   #hasOneToken(): boolean {
     const client = this.#provider.client(this.#state)
     return client !== null && serverOfSettings(client)?.hasOneToken === true

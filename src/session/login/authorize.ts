@@ -197,6 +197,7 @@ class LoginAttempt {
       ...withLifetime(tokens, expiry, issuedAtMs),
       clockOffsetMs,
       ...asks,
+      ...(known?.hasOneToken === true && { hasOneToken: true }),
       isOwn: true,
     }
     let isRevocable = true

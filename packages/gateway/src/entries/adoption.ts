@@ -24,4 +24,4 @@ export {
   urlWithFormer,
 } from "../program-file.ts"
 export type { Edit, FileLogin } from "../program-file.ts"
-export { PLACEHOLDER_EXPIRY_FIELDS, TOKEN_PATH } from "../token-endpoint.ts"
+export { PLACEHOLDER_EXPIRY_FIELDS, TOKEN_PATH } from "../oauth-constants.ts"

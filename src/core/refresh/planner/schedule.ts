@@ -41,6 +41,9 @@ const AWAKE_MS = 120_000
 /** Long enough for a device to write its refresh lock to the storage witness, in ms. */
 const APART_GAP_MS = 5_000
 
+/** No member refreshes a token before this share of its life, unless a caller asks for it. */
+const EARLIEST_SHARE = 0.6
+
 const ALONE: QueueRank = { rank: 0, of: 1 }
 
 /**
@@ -56,7 +59,12 @@ export function refreshLifetimeFraction(
   random: Random,
 ): number {
   if (mayBeApart) return 0.7 + rank * Math.min(APART_GAP_MS / lifetimeMs, 0.05 / of)
-  return 0.6 + (0.15 * (rank + randomBetween(random, 0, 1))) / of
+  return EARLIEST_SHARE + (0.15 * (rank + randomBetween(random, 0, 1))) / of
+}
+
+/** Returns how long before the access token's expiry the first member may find it due, in ms. */
+export function earlyRefreshMs(pair: TokenPair): number {
+  return pair.lifetimeMs - EARLIEST_SHARE * Math.min(pair.lifetimeMs, refreshLifeOf(pair))
 }
 
 /**

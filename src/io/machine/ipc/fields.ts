@@ -133,6 +133,7 @@ export const loginTokens: Check<LoginTokens> = shape({
   isOwn: maybe(flag),
   request: maybe(checkFromPredicate<LoginRequest>(isLoginRequest)),
   importedScope: maybe(scopeText),
+  hasOneToken: maybe(flag),
   after: maybe(count),
   isRepeated: maybe(flag),
 })
@@ -210,6 +211,8 @@ export const token: Check<CurrentToken> = shape({
   ),
   refused: maybe(listOf(shape<RefusedTarget>({ target: tokenTargetCheck, cause: shortText }))),
   serverFields,
+  hasOneToken: maybe(flag),
+  earlyRefreshMs: maybe(finite),
   // Leaves out these fields, because an IPC client reads them in the status or in the profile.
   account: () => undefined,
   lostScope: () => undefined,
