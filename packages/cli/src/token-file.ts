@@ -4,13 +4,11 @@
  * is written in place. Content that quorate didn't write is copied before it is replaced.
  */
 
-import { createHash, randomBytes } from "node:crypto"
+import { randomBytes } from "node:crypto"
 import {
   chmodSync,
   chownSync,
   existsSync,
-  mkdirSync,
-  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -31,6 +29,16 @@ import { unixSeconds } from "#internal/session/status/json"
 import type { Session, Token } from "#api/types"
 import type { Context } from "./context.ts"
 import { cliUsageError } from "./failure.ts"
+import {
+  allNotes,
+  copyPathOf,
+  isOwn,
+  nextNote,
+  readNote,
+  removeCopiesOfOwn,
+  type TokenFileNote,
+  writeNote,
+} from "./token-file-notes.ts"
 
 interface TokenFile {
   readonly path: string
@@ -44,9 +52,6 @@ interface TokenFile {
    */
   readonly isInPlace: boolean
 }
-
-/** The folder in a profile that names the files which were written. */
-export const TOKEN_FILE_NOTES_FOLDER = "written-tokens"
 
 /** @param format - `plain`, `header`, or a template. @throws QuorateError kind `usage`. */
 export function parseTokenFileOption(file: string, format = "plain", isInPlace = false): TokenFile {
@@ -105,12 +110,12 @@ export async function keepTokenFile(
   const { isInPlace, named, path, text } = file
   let written: string | null = null
   let warned: string | null = null
-  /** Copies the content unless it is quorate's. Returns its digest if it is. */
-  const protect = (): string | undefined => {
+  /** Copies the content unless it is quorate's. Returns it if it is. */
+  const protect = (next: TokenFileNote | null = null): Uint8Array | undefined => {
     const content = readIfPresent(path)
     if (content.length === 0) return undefined
-    const digest = digestOf(content)
-    if ([path, named].some((one) => isOwn(readNote(noteOf(profile, one)), digest))) return digest
+    const notes = [next, readNote(profile, path), readNote(profile, named)]
+    if (notes.some((note) => isOwn(note, content))) return content
     const warning = backUp(path, content)
     if (warning !== warned) output.note(warning)
     warned = warning
@@ -119,6 +124,7 @@ export async function keepTokenFile(
   const remove = (): void => {
     written = null
     try {
+      removeCopiesOfOwn(readNote(profile, path))
       protect()
       discard(path, isInPlace)
     } catch (error) {
@@ -128,9 +134,11 @@ export async function keepTokenFile(
   const update = (token: Token): void => {
     const next = `${text(token)}\n`
     if (next === written) return
-    writeNote(profile, { path, digest: digestOf(next), previous: protect() })
+    const note = nextNote(profile, path, next)
+    writeNote(profile, note, protect(note))
     write(file, next)
     written = next
+    removeCopiesOfOwn(note)
   }
   const system = { clock: systemClock, random: Math.random }
   await followToken({ ...system, session, signal, write: update, remove, report })
@@ -140,6 +148,8 @@ function readIfPresent(path: string): Uint8Array {
   try {
     return existsSync(path) ? readFileSync(path) : new Uint8Array()
   } catch (error) {
+    // Another member has just removed the file.
+    if (errorCodeOrNull(error) === "ENOENT") return new Uint8Array()
     throw cannotBackUp(path, error)
   }
 }
@@ -148,13 +158,12 @@ function readIfPresent(path: string): Uint8Array {
 const READ_ONLY: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EROFS"])
 
 /**
- * Saves the content beside its file. The name depends on the content, so a repeated attempt makes
- * no second copy, and a later copy replaces no earlier one.
+ * Saves the content beside its file.
  *
  * @returns the warning for the user.
  */
 function backUp(path: string, content: Uint8Array): string {
-  const copy = `${path}.before-quorate-${digestOf(content).slice(0, 12)}`
+  const copy = copyPathOf(path, content)
   const warning = `warning: ${path} had content that quorate didn't write`
   try {
     writeDurably(copy, content)
@@ -171,44 +180,14 @@ function cannotBackUp(path: string, error: unknown): QuorateError {
   return cliUsageError(`${path} is left as it is, because its content cannot be copied (${code})`)
 }
 
-interface WrittenFile {
-  readonly path: string
-  /** The SHA-256 of what was written last. */
-  readonly digest: string
-  /** That of quorate's content before. The note comes first, so the file may still have that. */
-  readonly previous?: string | undefined
-}
-
-const digestOf = (content: string | Uint8Array): string =>
-  createHash("sha256").update(content).digest("hex")
-const notesOf = (profile: string): string => join(profile, TOKEN_FILE_NOTES_FOLDER)
-const noteOf = (profile: string, path: string): string =>
-  join(notesOf(profile), digestOf(path).slice(0, 16))
-
-const isOwn = (note: WrittenFile | null, digest: string): boolean =>
-  note?.digest === digest || note?.previous === digest
-
-function readNote(note: string): WrittenFile | null {
-  return tryOrNull(() => JSON.parse(readFileSync(note, "utf8")) as WrittenFile)
-}
-
-function writeNote(profile: string, note: WrittenFile): void {
-  mkdirSync(notesOf(profile), { recursive: true, mode: 0o700 })
-  writeDurably(noteOf(profile, note.path), JSON.stringify(note))
-}
-
 /**
  * Removes the files with an access token that `run --write-token` has left. Files that were changed
  * since then are left alone, and so are the copies of earlier content.
  */
 export function removeTokenFiles(profile: string): void {
-  const notes = notesOf(profile)
-  for (const name of tryOrNull(() => readdirSync(notes)) ?? []) {
-    const note = readNote(join(notes, name))
-    if (note === null) continue
-    tryOrNull(() => {
-      if (isOwn(note, digestOf(readFileSync(note.path)))) discard(note.path)
-    })
+  for (const note of allNotes(profile)) {
+    removeCopiesOfOwn(note)
+    tryOrNull(() => isOwn(note, readFileSync(note.path)) && discard(note.path))
   }
 }
 

@@ -243,3 +243,28 @@ describe("content that quorate didn't write", () => {
     },
   )
 })
+
+test.each([
+  ["write each token", ["a1", "b1", "b2", "a2"]],
+  ["are a token apart", ["a1", "a2", "b1", "b2"]],
+  ["overwrite each other's newer token", ["a1", "b1", "a2", "a3", "b2", "a4"]],
+  ["end the login before one has seen the last token", ["b1", "a1", "a2", "b", "a"]],
+])("two members that share a file and %s leave no copy", async (_, steps) => {
+  const folder = directory()
+  const file = parseTokenFileOption(join(folder, "token"), "{access_token} {expires_at}")
+  const profiles = [directory(), directory()]
+
+  for (const [member, number] of steps) {
+    const ended = new AbortController()
+    const index = member === "a" ? 0 : 1
+    const getToken = async (): Promise<object> => {
+      if (number === undefined) throw new QuorateError("LOGIN_REQUIRED", "login", "")
+      // Their clocks differ.
+      return { accessToken: `at-${number}`, expiresAt: 4e12 + index * 1_000 }
+    }
+    const session = { getToken, subscribe: () => () => {} } as unknown as Session
+    await keepTokenFile(session, file, contextOf(ended, profiles[index]), () => ended.abort())
+  }
+
+  expect(readdirSync(folder).filter((name) => name !== "token")).toEqual([])
+})

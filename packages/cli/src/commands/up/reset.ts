@@ -33,7 +33,8 @@ import { linesText } from "../../terminal/text.ts"
 import { meetingText, possibleMeetingText } from "../repair/leave.ts"
 import { finishEarlierMoves } from "../gateway/program.ts"
 import { REVOCATION_FAILED } from "../login/logout.ts"
-import { removeTokenFiles, TOKEN_FILE_NOTES_FOLDER } from "../../token-file.ts"
+import { removeTokenFiles } from "../../token-file.ts"
+import { TOKEN_FILE_NOTES_FOLDER } from "../../token-file-notes.ts"
 import { hasPrimary, hasLastingMember, disableAutostart } from "../../service/keep-running.ts"
 import {
   FIND_DEVICES_MS,
