@@ -1,11 +1,15 @@
 // The tests of what `quorate release` writes into the file of a program.
 
-import { writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { planTokenUrlRestore, planLoginRelease } from "../src/commands/gateway/released-file.ts"
+import {
+  gatewayUrlsOf,
+  planTokenUrlRestore,
+  planLoginRelease,
+} from "../src/commands/gateway/released-file.ts"
 import { remotesIn } from "../../gateway/src/program-file.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
@@ -72,6 +76,26 @@ test("a program that has logged in by itself gets its former token URL back", ()
     "https://auth.example/token",
     GATEWAY,
   ])
+})
+
+test.each([
+  ["has logged in while `release` waits", true],
+  ["had logged in before", false],
+])("if one of two remotes %s, neither is left with the gateway's URL", (_, waits) => {
+  const file = settings()
+  const noted = gatewayUrlsOf(readFileSync(file, "utf8"), OURS)
+  writeFileSync(file, readFileSync(file, "utf8").replace(OURS, "own"))
+
+  const { after, without } = waits
+    ? planTokenUrlRestore(file, noted, OURS)
+    : planLoginRelease(file, { at: "/b/token/refresh_token", placeholder: OURS }, "login", false)
+
+  expect(after.match(/token_url = .*/g)).toEqual([
+    "token_url = https://auth.example/token",
+    "token_url = https://auth.example/token",
+    `token_url = ${GATEWAY}`,
+  ])
+  expect([after.includes(OURS), without]).toEqual([false, waits ? ["b"] : []])
 })
 
 test("a token URL that the user has set back stays, although its path is that of the gateway", () => {

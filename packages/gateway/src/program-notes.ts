@@ -43,6 +43,11 @@ export interface Adoption {
    * a login of the program can't replace quorate's.
    */
   readonly source?: "imported" | "same-client" | undefined
+  /**
+   * See `hasSpecialValueBare`. Absent if an older release or another device has replaced the
+   * program's own refresh token.
+   */
+  readonly wasSpecialBare?: boolean | undefined
 }
 
 export function readNote(clients: string, client: string): ProgramNote | null {

@@ -19,6 +19,10 @@ import { clientForFile } from "../../../packages/gateway/src/adopted.ts"
 import { writeNote } from "../../../packages/gateway/src/program-notes.ts"
 import { placeholderFor } from "../../../packages/gateway/src/clients.ts"
 import { remotesIn } from "../../../packages/gateway/src/program-file.ts"
+import { gatewayIdentityKey } from "../../../packages/gateway/src/user-gateway.ts"
+import { gatewayOf } from "../../../packages/gateway/test/gateways.ts"
+import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
+import { app } from "../../session/login/mocked-login.ts"
 import { adoptingLab, refreshLikeRclone } from "./adopting.ts"
 import { lab } from "./quorate.ts"
 
@@ -264,6 +268,48 @@ test("the login of an unknown program moves between the places that the options 
   expect(await one.run("release", file, "--yes")).toMatchObject({ code: 0 })
   const { refresh } = (JSON.parse(read(file)) as typeof adopted).tokens
   expect([read(file), one.server.isAlive(refresh)]).toEqual([textOf(refresh), true])
+})
+
+test(
+  "a second remote that shared a login which quorate keeps doesn't go on naming the gateway",
+  { tags: "long" },
+  async () => {
+    const { at, one, settings } = await adoptingLab()
+    const [{ file }, other] = [await settings("a"), await settings("b")]
+    writeFileSync(file, read(file) + read(file).replace("[files]", "[backup]"))
+    for (const each of [file, other.file]) await one.run("adopt", each, "--yes", ...at)
+
+    const releasing = one.startHere("", "release", file, "--yes")
+    await releasing.printsNote(/(now log in with the program)/)
+    writeFileSync(file, read(file).replace(/quorate-refresh-[\w-]+/, "its-own"))
+
+    const { code, stderr } = await releasing.ended
+    expect([code, stderr]).toEqual([0, expect.stringContaining("reconnect backup: --config")])
+    expect(read(file)).not.toContain(at[1])
+    expect(read(file)).not.toContain("quorate-refresh-")
+  },
+)
+
+test.each([
+  ["quotes a token with a #, and says so", "rt-0", "'rt#2'"],
+  ["leaves it bare if the program's own was like that", "rt#0", "rt#2"],
+])("in a dotenv file, `release` %s", { tags: "long" }, async (_, own, written) => {
+  let number = 0
+  const as = await mockedServer(() => [200, { ...TOKENS, refresh_token: `rt#${(number += 1)}` }])
+  const one = await lab()
+  const { url } = await gatewayOf(await app(as, one.profile), {
+    clients: join(one.profile, "gateway"),
+    proofKeys: () => [gatewayIdentityKey()],
+  })
+  const file = one.file(".env", `REFRESH_TOKEN=${own}\n`)
+  // The second `adopt` finds only the placeholder, and must keep what the first has noted.
+  const adopt = ["adopt", file, "--at", "/REFRESH_TOKEN", "--yes", "--gateway", url]
+  for (const words of [adopt, adopt]) expect(await one.run(...words)).toMatchObject({ code: 0 })
+
+  const { code, stderr } = await one.run("release", file, "--yes")
+
+  expect([code, read(file)]).toEqual([0, `REFRESH_TOKEN=${written}\n`])
+  expect(stderr.includes("special characters")).toBe(own === "rt-0")
 })
 
 test("the user is told what to change in mutt's script, and its login never goes to another service", async () => {

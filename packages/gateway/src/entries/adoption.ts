@@ -11,6 +11,8 @@ export { readProgramFile } from "../moves/files.ts"
 export type { ProgramText } from "../moves/files.ts"
 export { Mover, whileNoneMoves } from "../moves/mover.ts"
 export type { FileChange } from "../moves/mover.ts"
+export { assignValue, hasSpecialValueBare } from "../moves/shell-quoting.ts"
+export type { Quoting } from "../moves/shell-quoting.ts"
 export {
   edited,
   editsTo,
