@@ -11,6 +11,7 @@
 import type { IncomingHttpHeaders } from "node:http"
 import { isIP } from "node:net"
 
+import { tryOrNull } from "#base/errors"
 import type { CloseEmitter, CountRequest } from "./client-limits.ts"
 import type { Client, Clients, Right } from "./clients.ts"
 import { type Problem, problem } from "./problem.ts"
@@ -115,14 +116,23 @@ export function admit<R extends Right>(
 ): Permit<R> | Problem {
   const strange = checkRequestOrigin(headers, guarded)
   if (strange !== null) return strange
-  const secret =
-    /^bearer +([^ ]+) *$/i.exec(headers.authorization ?? "")?.[1] ?? subprotocolSecret(headers)
+  const secret = secretOf(headers)
   if (secret === null) return problem("UNAUTHORIZED", "the client's secret is missing", HINT)
   const client = authorizeClient(secret, guarded, right, account)
   if (isProblem(client)) return client
   const refused = guarded.countRequest(client.name, request)
   const wanted = account ?? client.login ?? guarded.own
   return refused ?? new Permit(client, guarded.clients, wanted, right)
+}
+
+/** True if the headers have the secret of any client, whatever it may do. */
+export function hasClientSecret(headers: IncomingHttpHeaders, clients: Clients): boolean {
+  const secret = secretOf(headers)
+  return secret !== null && tryOrNull(() => clients.clientWithSecret(secret)) !== null
+}
+
+function secretOf(headers: IncomingHttpHeaders): string | null {
+  return /^bearer +([^ ]+) *$/i.exec(headers.authorization ?? "")?.[1] ?? subprotocolSecret(headers)
 }
 
 /**

@@ -5,7 +5,8 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 
-import { admit, type AccessControlContext, isProblem } from "./access.ts"
+import { limitKeylessBytes } from "#http/keyless-bytes"
+import { admit, type AccessControlContext, hasClientSecret, isProblem } from "./access.ts"
 import { requestCounter } from "./client-limits.ts"
 import { ClientFiles } from "./clients.ts"
 import { type ListenAddress, listenAtAddress } from "./listen-address.ts"
@@ -55,6 +56,7 @@ export async function serveMcpServers(
   const server = createServer((request, response) => {
     answer(request, response).catch((error: unknown) => refuse(response, problemOf(error)))
   })
+  limitKeylessBytes(server, { hasKey: ({ headers }) => hasClientSecret(headers, guarded.clients) })
   const url = await listenAtAddress(server, options.place, false)
   return {
     url,

@@ -64,5 +64,8 @@ function refuse(socket: Duplex, what: Problem): void {
   const { body, headers, status } = problemAnswer(what)
   const all = { ...headers, connection: "close", "content-length": body.length }
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}`)
-  socket.end([`HTTP/1.1 ${status} Refused`, ...lines, "", body].join("\r\n"))
+  // A caller that never closes its side would keep one of the gateway's connections forever.
+  socket.end([`HTTP/1.1 ${status} Refused`, ...lines, "", body].join("\r\n"), () =>
+    socket.destroy(),
+  )
 }

@@ -8,6 +8,7 @@
 import type { ConnectionGater } from "@libp2p/interface"
 
 import { setInBoundedMap } from "../../core/base/newest.ts"
+import { countBytes, raiseAllowance } from "./byte-allowance.ts"
 
 export interface MemberGater extends ConnectionGater {
   /**
@@ -21,18 +22,25 @@ export interface MemberGater extends ConnectionGater {
  * @param isApproved returns true if the peer ID belongs to an approved member.
  * @param denied called when an unknown key is rejected.
  * @param hears called when an unknown key connects. Returns true if it may introduce itself.
+ * @param isKnown returns false for a key that is approved only because any key is.
  */
 export function memberGater(
   isApproved: (peerId: string) => boolean,
   denied: () => void,
   hears: () => boolean = () => false,
+  isKnown: (peerId: string) => boolean = isApproved,
 ): MemberGater {
   const callers = new HandshakeLimits()
   return {
     denyDialPeer: (peer) => !isApproved(peer.toString()),
     denyOutboundEncryptedConnection: (peer) => !isApproved(peer.toString()),
     refusesEarly: (host) => !callers.allow(host),
-    denyInboundEncryptedConnection: (peer, { remoteAddr }) => {
+    denyInboundConnection: (connection) => {
+      countBytes(connection)
+      return false
+    },
+    denyInboundEncryptedConnection: (peer, connection) => {
+      raiseAllowance(connection, isKnown(peer.toString()))
       const isUnknown = !isApproved(peer.toString())
       const deny = isUnknown && !hears()
       if (deny) denied()
@@ -40,7 +48,7 @@ export function memberGater(
       // and again.
       else if (!isUnknown && callers.allow(peer.toString()))
         // The address is the second part, as in `/ip4/192.0.2.1/tcp/4001`.
-        callers.giveBack(remoteAddr.toString().split("/")[2] ?? "")
+        callers.giveBack(connection.remoteAddr.toString().split("/")[2] ?? "")
       return deny
     },
   }

@@ -80,6 +80,8 @@ export async function startInvitationNode(options: InvitationNodeOptions): Promi
   const gater = memberGater(
     (peerId) => expected === null || peerId === expected,
     () => refused?.(),
+    () => false,
+    (peerId) => peerId === expected,
   )
   const node = await startNode({ signingSeed, listen, gater, limits: LIMITS })
   const conversationOn = (stream: Stream, connection: Connection): Conversation =>

@@ -15,6 +15,7 @@ import {
 import type { AddressInfo } from "node:net"
 
 import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
+import { limitKeylessBytes } from "../../http/keyless-bytes.ts"
 
 /**
  * Returns true if the request was the response to this login. The login then answers the browser.
@@ -110,6 +111,7 @@ async function listenOnLoopback(
 
 async function listenAt(host: string, port: string, handle: RequestListener): Promise<Server> {
   const server = createServer(handle)
+  limitKeylessBytes(server)
   // Don't keep the process alive for a login page that is still open, because the user may have
   // logged in on another device.
   server.unref()
