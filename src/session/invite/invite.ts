@@ -35,11 +35,13 @@ export interface InviteDependencies {
   readonly admit: Admit
   /** Present if the member runs in this process. */
   readonly memberPort?: MemberPort | undefined
+  /** Holds each invitation only while it listens, so that the owner can withdraw it. */
+  readonly listening: Set<Pick<ServedInvitation, "withdraw">>
 }
 
 /** @throws QuorateError `INVALID_OPTIONS`, `PAIRING_LOCKED` for a code after three wrong ones. */
 export async function openInvitation(
-  { admit, directory, key, memberPort }: InviteDependencies,
+  { admit, directory, key, listening, memberPort }: InviteDependencies,
   options: InviteOptions,
 ): Promise<ServedInvitation> {
   const lifetimeMs = options.expiresInMs ?? TICKET_LIFETIME_MS
@@ -72,6 +74,8 @@ export async function openInvitation(
     confirm: options.confirm ?? null,
     attempted,
   })
+  listening.add(invitation)
+  void invitation.closed.then(() => listening.delete(invitation))
   void invitation.ended.then(noteOpenTicket(directory.path, invitation.expiresAtMs))
   let spoken: ShortCodeInvitation | null = null
   try {

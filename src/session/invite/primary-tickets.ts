@@ -5,7 +5,6 @@
 
 import { retryableError } from "../../core/base/errors.ts"
 import { awaitLazyImport } from "../../core/base/late.ts"
-import { systemClock } from "../../io/machine/clock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { MemberPort } from "../../io/network/member-port.ts"
 import type { Admit } from "../../core/ports/commands.ts"
@@ -24,7 +23,7 @@ export class PrimaryTickets {
    * Invitations that still listen. A device that was admitted may ask again until its ticket
    * expires, because it may not have received the response.
    */
-  readonly #listening = new Set<ServedInvitation>()
+  readonly #listening = new Set<Pick<ServedInvitation, "withdraw">>()
 
   constructor(directory: ProfileDirectory, key: AtRestCipher, memberPort?: MemberPort) {
     this.#directory = directory
@@ -44,12 +43,9 @@ export class PrimaryTickets {
       key: this.#key,
       admit,
       memberPort: this.#memberPort,
+      listening: this.#listening,
     }
     const invitation = await openInvitation(parts, { expiresInMs: lifetimeMs })
-    for (const one of this.#listening) {
-      if (one.expiresAt <= systemClock.wallMs()) this.#listening.delete(one)
-    }
-    this.#listening.add(invitation)
     this.#open.add(invitation)
     void invitation.ended.then(() => this.#open.delete(invitation))
     return invitation.ticket

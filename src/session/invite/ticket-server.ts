@@ -60,6 +60,8 @@ export class Invitation {
   readonly addresses: readonly string[]
   readonly expiresAtMs: number
   readonly ended: Promise<InvitationEnd>
+  /** Resolves when it stops listening. Until then, an admitted device may ask again. */
+  readonly closed: Promise<void>
   readonly #options: InvitationOptions
   readonly #ticketKey: Uint8Array
   readonly #node: InvitationNode
@@ -71,6 +73,7 @@ export class Invitation {
    */
   #newcomer: { readonly key: string; readonly reply: Promise<JoinReply> } | null = null
   #end: (end: InvitationEnd) => void = () => {}
+  #resolveClosed: () => void = () => {}
   #hasEnded = false
   #isClosed = false
 
@@ -122,6 +125,7 @@ export class Invitation {
     })
     this.ended = new Promise((resolve) => (this.#end = resolve))
     void this.ended.then(() => (this.#hasEnded = true))
+    this.closed = new Promise((resolve) => (this.#resolveClosed = resolve))
     this.#cancel = clock.timer(clock.nowMs() + lifetimeMs, () => void this.#close("expired"))
     for (const address of dialled(options)) void this.#keepDialling(address)
   }
@@ -135,6 +139,7 @@ export class Invitation {
     this.#cancel()
     this.#isClosed = true
     this.#end({ type })
+    this.#resolveClosed()
     await this.#node.close()
   }
 

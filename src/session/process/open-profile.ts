@@ -153,7 +153,7 @@ async function open(
     logTaken(log, record.provider)
     const application = await applicationOf(options, record, directory, sealed)
     if (application !== undefined) election.introduce(application)
-    const invitations = new Set<ServedInvitation>()
+    const listening = new Set<Pick<ServedInvitation, "withdraw">>()
     const { session } = await assembleSession({
       options,
       log,
@@ -176,12 +176,10 @@ async function open(
         const { openInvitation } = await loadInviteCode()
         const admit: Admit = (newcomer) => shared.run("admit", { newcomer })
         const parts = { directory, key: await keyOf(false), admit, memberPort: election.memberPort }
-        const opened = await openInvitation(parts, given)
-        invitations.add(opened)
-        return opened
+        return openInvitation({ ...parts, listening }, given)
       },
       release: () => {
-        for (const invitation of invitations) void invitation.withdraw()
+        for (const invitation of listening) void invitation.withdraw()
       },
     })
     start?.attach(session, systemClock)

@@ -1,8 +1,10 @@
 import { randomBytes } from "node:crypto"
 import { connect, createServer } from "node:net"
 import { networkInterfaces } from "node:os"
+import { setFlagsFromString } from "node:v8"
+import { runInNewContext } from "node:vm"
 
-import { expect, onTestFinished, test } from "vitest"
+import { expect, onTestFinished, test, vi } from "vitest"
 
 import { freePort } from "../../../cluster/free-port.ts"
 import { codeText, parseCode } from "../../../src/io/crypto/short-code.ts"
@@ -14,10 +16,8 @@ import { directory, loggedIn, open, server } from "../profiles.ts"
 
 test("an invitation continues if the application's callback throws, and a warning is emitted", async () => {
   const { session } = await loggedIn(await server())
-  const warnings: string[] = []
-  const warned = ({ message }: Error): unknown => warnings.push(message)
-  process.on("warning", warned)
-  onTestFinished(() => void process.off("warning", warned))
+  const warned = vi.spyOn(process, "emitWarning").mockReturnValue()
+  onTestFinished(() => warned.mockRestore())
   const { code, ended, ticket } = await session.invite({
     code: true,
     attempted: ({ type }) => {
@@ -32,8 +32,32 @@ test("an invitation continues if the application's callback throws, and a warnin
   await joinCluster({ profile: directory(), ticket, key: "file" })
 
   expect(await ended).toMatchObject({ type: "joined" })
-  expect(warnings).toEqual(["told of wrong-code", "told of asked", "told of joined"])
+  expect(warned.mock.calls).toEqual(
+    ["wrong-code", "asked", "joined"].map((type) => [new Error(`told of ${type}`)]),
+  )
 })
+
+test.for(["expired", "withdrawn"] as const)(
+  "an invitation is freed once it is %s, although its session stays open",
+  { tags: "long" },
+  async (type) => {
+    const { session } = await loggedIn(await server())
+    const invite = async (): Promise<WeakRef<object>> => {
+      const invitation = await session.invite(
+        type === "expired" ? { expiresInMs: 1_000 } : { code: true },
+      )
+      if (type === "withdrawn") await invitation.withdraw()
+      expect(await invitation.ended).toEqual({ type })
+      return new WeakRef(invitation.ended)
+    }
+    setFlagsFromString("--expose-gc")
+    const collect = runInNewContext("gc") as () => void
+
+    const ended = await invite()
+
+    await expect.poll(() => (collect(), ended.deref() === undefined), { interval: 200 }).toBe(true)
+  },
+)
 
 test.each(["owner-only", "witness"] as const)(
   "a device that is invited as %s has that role from the start",
