@@ -129,6 +129,9 @@ export class SshConnection {
   }
 
   #options(): string {
+    // The ssh that keeps a connection becomes a child of process 1, and Node reaps only those that
+    // it has started. So each refresh would leave zombies in a container without an init.
+    if (process.pid === 1) return "-o ControlPath=none"
     const parent = SHORT_PATH.test(tmpdir()) ? tmpdir() : "/tmp"
     this.#folder ??= tryOrNull(() => mkdtempSync(join(parent, SCRATCH_PREFIX)))
     if (this.#folder === null) return "-o ControlPath=none"

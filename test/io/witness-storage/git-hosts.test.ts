@@ -153,6 +153,16 @@ test.runIf(isPosix)("a retry doesn't use the connection of a call that has faile
   expect(await printed()).not.toBe(first)
 })
 
+test.runIf(isPosix)("a container's first process shares no SSH connection", async () => {
+  const { pid } = process
+  onTestFinished(() => void Object.defineProperty(process, "pid", { value: pid }))
+  Object.defineProperty(process, "pid", { value: 1 })
+  const folder = home()
+  const ssh = program(folder, "ssh", `printf '%s\\n' "$@" | grep Control >&2; exit 1`)
+  const read = open("git@localhost:private.git", folder, { GIT_SSH_COMMAND: ssh }).storage.read()
+  await expect(read).rejects.toMatchObject({ detail: "ControlPath=none" })
+})
+
 test.runIf(isPosix)("an SSH command that names a ControlPath stays as it is", async () => {
   const folder = home()
   const ssh = program(folder, "ssh", `printf '%s\\n' "$@" | grep Control >&2; exit 1`)
