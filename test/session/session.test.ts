@@ -1,6 +1,6 @@
 // @module-tag smoke
 
-import { describe, expect, test, vi } from "vitest"
+import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { callerTests, codeOf } from "./calls.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
@@ -74,8 +74,8 @@ test("a listener that throws disturbs neither the member nor the other listeners
   const as = await server()
   const { session } = await loggedIn(as)
   const seen: number[] = []
-  const warned = vi.fn<(warning: Error) => void>()
-  process.once("warning", warned)
+  const warned = vi.spyOn(process, "emitWarning").mockReturnValue()
+  onTestFinished(() => warned.mockRestore())
   session.subscribe(() => {
     throw new Error("mine")
   })
