@@ -27,7 +27,7 @@ import { toolArguments } from "./tool-arguments.ts"
 const LIMIT_MS = 240_000
 const REDRAW_MS = 200
 const NEXT = `
-Inject failures into five members in your browser:  npm start -- --web
+Inject failures into five members in your browser:  npm run web
 Use quorate in your own application:                see README.md
 `
 const USAGE = `usage: npm start [-- --json | --web]

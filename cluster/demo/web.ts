@@ -1,5 +1,5 @@
 /**
- * `npm start -- --web`: the members and the server of the demonstration, which the user controls in
+ * `npm run web`: the members and the server of the demonstration, which the user controls in
  * a browser until Ctrl-C. The printed address contains the key to the page.
  */
 

@@ -170,7 +170,7 @@ test.for(["node@22.18.0", "node@20"])(
       /^quorate: quorate needs Node [\d.]+ or later, and this is [\d.]+\nhint: install a newer one from nodejs\.org, .*executable.*\n$/,
     )
     expect(opened.stdout).toMatch(
-      /QuorateError: quorate needs Node [\d.]+ or later, and this is [\d.]+: .*npm install node@24/,
+      /QuorateError: quorate needs Node [\d.]+ or later, and this is [\d.]+: install a newer one from nodejs\.org/,
     )
     expect(opened.stdout).toMatch(/code: 'USAGE'/)
     expect(opened.stdout).not.toMatch(/^ +at /m)

@@ -6,7 +6,7 @@
  * the time.
  */
 
-import { nodeVersionProblem } from "#internal/io/machine/node-version"
+import { INSTALL_NODE_HINT, nodeVersionProblem } from "#internal/io/machine/node-version"
 
 // Other users can read the arguments of a process. A ticket or token among them gives access to the
 // login, so such arguments are overwritten before anything else is loaded. Other arguments stay,
@@ -20,7 +20,7 @@ const LAST_MS = 3_000
 const problem = nodeVersionProblem()
 if (problem !== null) {
   process.stderr.write(
-    `quorate: ${problem}\nhint: install a newer one from nodejs.org, or the quorate executable, which needs no Node\n`,
+    `quorate: ${problem}\nhint: ${INSTALL_NODE_HINT}, or the quorate executable, which needs no Node\n`,
   )
   process.exitCode = 2
 } else {

@@ -8,9 +8,8 @@
  */
 const OLDEST = "22.19"
 
-/** What a program's developer can do, without changing the system's Node. */
-export const INSTALL_NODE_HINT =
-  "in your program's folder run `npm install node@24`, then `npx node` instead of `node`"
+/** npm's package `node` is no remedy, because its newest versions lack binaries for some systems. */
+export const INSTALL_NODE_HINT = "install a newer one from nodejs.org"
 
 /** Returns what to tell the user if Node is too old, otherwise null. */
 export function nodeVersionProblem(version: string = process.versions.node): string | null {

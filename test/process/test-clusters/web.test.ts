@@ -1,5 +1,5 @@
 /**
- * Uses `npm start -- --web` as its page does: the leader is killed, another member becomes the
+ * Uses `npm run web` as its page does: the leader is killed, another member becomes the
  * leader, and the login continues. Then the quorum is lost and restored.
  */
 
