@@ -353,7 +353,8 @@ test("the gateway's proxy slows the API for a client that does not read, and dis
   let isEnded = false
   const one = await behind((_, outgoing) => {
     const part = Buffer.alloc(1_048_576)
-    const more = (): void => {
+    const more = (error?: Error | null): void => {
+      if (error) return
       sent += 1
       if (!isEnded && sent < 500) outgoing.write(part, more)
     }
