@@ -87,7 +87,7 @@ export const STORAGE_EN: StorageTexts = {
   ],
   denied: [
     "the storage denies access",
-    "check that this device's credentials allow writing: its SSH key, the access token in git's credential helper, or the bucket's keys",
+    "check that this device's credentials allow writing: its SSH key, the access token in git's credential helper, or the bucket's keys and policy",
   ],
   depends_on_login: [
     "git's credentials for the repository come from this login, so an expired token couldn't be refreshed",
@@ -126,7 +126,7 @@ const PROTOCOL_FIXES_EN: ProtocolFixes = {
     SSH: "give this device's SSH key write access. Use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK)",
     HTTPS:
       "save an access token with write access in git's credential helper (credential.helper), or use the repository's SSH address",
-    S3: "check that the bucket's keys allow reading, writing and listing. To replace them, repeat the setup with the new ones",
+    S3: "check that the bucket's keys allow reading, writing and listing, and that no policy denies it: new keys don't help against a policy, such as one that demands an encryption header, which quorate doesn't send. To replace the keys, repeat the setup with the new ones",
   },
   not_found: {
     SSH: "check the URL and which key SSH presents, or create the repository. git settings for a single folder (includeIf) don't apply to quorate",
@@ -169,7 +169,7 @@ export const STORAGE_ZH: StorageTexts = {
   ],
   denied: [
     "存储拒绝访问",
-    "请确认此设备的凭据有写入权限：SSH 密钥、git 凭据助手中的访问令牌，或存储桶的密钥",
+    "请确认此设备的凭据有写入权限：SSH 密钥、git 凭据助手中的访问令牌，或存储桶的密钥和策略",
   ],
   depends_on_login: [
     "git 访问该仓库的凭据来自此登录，因此令牌过期后将无法刷新",
@@ -202,7 +202,7 @@ const PROTOCOL_FIXES_ZH: ProtocolFixes = {
     SSH: "请为此设备的 SSH 密钥授予写入权限。请使用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）",
     HTTPS:
       "请在 git 的凭据助手（credential.helper）中保存有写入权限的访问令牌，或使用仓库的 SSH 地址",
-    S3: "请确认存储桶的密钥有读取、写入和列出权限。如需更换密钥，请用新密钥重新设置",
+    S3: "请确认存储桶的密钥有读取、写入和列出权限，且没有策略拒绝访问：新密钥对策略无效，例如要求加密标头的策略，而 quorate 不发送该标头。如需更换密钥，请用新密钥重新设置",
   },
   not_found: {
     SSH: "请检查 URL 以及 SSH 使用的密钥，或创建仓库。只针对某个文件夹的 git 设置（includeIf）对 quorate 无效",
