@@ -8,7 +8,7 @@
 export interface TokenFields {
   /**
    * The object that holds the tokens, as a JSON Pointer such as `/profiles/default` or
-   * `/accounts/0`.
+   * `/accounts/0`. Only this object is read and edited, so a time beside it is ignored.
    *
    * @defaultValue the whole file
    */
