@@ -78,7 +78,11 @@ export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> 
     unshare: "util-linux (and root)",
   },
   "stored-secrets": { "redis-server": "redis-server", postgres: "postgresql" },
-  "killed-store": { "redis-server": "redis-server", postgres: "postgresql", etcd: "etcd-server" },
+  "{killed-store,refused-writes}": {
+    "redis-server": "redis-server",
+    postgres: "postgresql",
+    etcd: "etcd-server",
+  },
 }
 
 function libraries(...packages: readonly string[]): Readonly<Record<string, string>> {

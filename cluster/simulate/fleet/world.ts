@@ -7,6 +7,7 @@
 import { createHash } from "node:crypto"
 import { setImmediate as settled } from "node:timers/promises"
 
+import { storeError } from "../../../src/core/base/errors.ts"
 import { randomBetween, type Random } from "../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import type { FleetSettings } from "../../../packages/fleet/src/wire/options.ts"
@@ -14,6 +15,7 @@ import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import { withPlaintextKeyring } from "../../../packages/fleet/src/member/fleet-key.ts"
 import { FleetLogin } from "../../../packages/fleet/src/member/login.ts"
 import { type WorkerSlot, createSlots } from "../../../packages/fleet/src/member/worker-slots.ts"
+import type { OnlyCopyWarning } from "../../../packages/fleet/src/member/types.ts"
 import { LockContentionTracker } from "../../../packages/fleet/src/member/lock-order.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import type { FleetStore } from "../../../packages/fleet/src/stores/fleet-store.ts"
@@ -52,6 +54,8 @@ export interface FleetWorldOptions {
   /** The store claims that it keeps a write safely, but may still forget it. @defaultValue false */
   readonly isCareless?: boolean | undefined
   readonly watch?: SendingWatch<Directory> | undefined
+  /** Receives the warnings of all processes. */
+  readonly onlyCopy?: OnlyCopyWarning | undefined
 }
 
 /** Faults between the processes and the store. The shares are from 0 to 1. */
@@ -92,6 +96,10 @@ export class FleetWorld implements RequestWorld<Directory> {
   readonly lateMs: number = LATE_MS
   /** Called when a process has written its claim, and is about to ask the store to secure it. */
   beforeSecure: ((process: FleetProcess) => void) | null = null
+  /** True if the store answers reads, but rejects writes. */
+  isStoreFull = false
+  /** How many writes the store has rejected. */
+  refusals = 0
   #route: RouteFaults = NO_ROUTE_FAULTS
   #faults: StoreFaults = NO_STORE_FAULTS
 
@@ -226,6 +234,7 @@ export class FleetProcess {
       network: () => this.network,
       lockOrder,
       lastResort,
+      onlyCopy: this.#options.onlyCopy,
       send: ({ body }) => {
         this.#world.server.revokeToken(body)
         const times = { startedAtMs: this.wallMs(), finishedAtMs: this.wallMs() }
@@ -301,6 +310,11 @@ export class FleetProcess {
     return this.#directories.find(({ name }) => name === spool)?.open(opener) ?? null
   }
 
+  #refuse(): Promise<never> {
+    this.#world.refusals += 1
+    return Promise.reject(storeError("STORE_UNUSABLE", "the store is full"))
+  }
+
   /**
    * Requests that have left this process still arrive after it has died. It receives nothing any
    * more.
@@ -321,7 +335,10 @@ export class FleetProcess {
       })
     return {
       read: (name) => ask(() => fleetStore.read(name)),
-      swap: (name, from, bytes, tell) => ask(() => fleetStore.swap(name, from, bytes, tell)),
+      swap: (name, from, bytes, tell) =>
+        ask(() =>
+          this.#world.isStoreFull ? this.#refuse() : fleetStore.swap(name, from, bytes, tell),
+        ),
       notify: (name) => ask(async () => fleetStore.notify?.(name)),
       secure: (name, revision) => {
         if (this.#life === life) this.#world.beforeSecure?.(this)

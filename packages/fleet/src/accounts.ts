@@ -20,6 +20,7 @@ const IDLE_MS = 600_000
 const OPEN_MAX = 1_000
 
 interface OpenAccount {
+  readonly name: string
   readonly session: Promise<Session>
   /** The session, once it is open. */
   ready: Session | null
@@ -89,7 +90,7 @@ export class OpenAccounts implements Accounts {
     opened.usedAtMs = systemClock.nowMs()
     this.#opened.delete(account)
     this.#opened.set(account, opened)
-    if (this.#opened.size > OPEN_MAX) this.#end(this.#oldest())
+    if (this.#opened.size > OPEN_MAX) this.#end(this.#oldest((one) => !this.#hasOnlyCopy(one)))
     return opened
   }
 
@@ -99,7 +100,14 @@ export class OpenAccounts implements Accounts {
       throw new QuorateError("INVALID_OPTIONS", "usage", message)
     }
     const session = this.#session(account)
-    const opened: OpenAccount = { session, ready: null, isHeld: false, calls: 0, usedAtMs: 0 }
+    const opened: OpenAccount = {
+      name: account,
+      session,
+      ready: null,
+      isHeld: false,
+      calls: 0,
+      usedAtMs: 0,
+    }
     session.then(
       (ready) => (opened.ready = ready),
       // The caller gets the error. The next caller tries again.
@@ -128,6 +136,10 @@ export class OpenAccounts implements Accounts {
     })
   }
 
+  #hasOnlyCopy({ name }: OpenAccount): boolean {
+    return this.#fleet.hasOnlyCopy(name)
+  }
+
   /** There is one timer for all accounts, and none while no account is open. */
   #closeLater(): void {
     if (this.#isTimerSet || this.#closed !== null) return
@@ -140,7 +152,8 @@ export class OpenAccounts implements Accounts {
       for (let next = this.#oldest(); next !== null; next = this.#oldest()) {
         if (next.usedAtMs > lastMs) break
         // Perhaps only this process can send the account's refresh token again.
-        if (next.ready?.status().inDoubtSince != null) next.usedAtMs = systemClock.nowMs()
+        const isInDoubt = next.ready?.status().inDoubtSince != null
+        if (isInDoubt || this.#hasOnlyCopy(next)) next.usedAtMs = systemClock.nowMs()
         else this.#end(next)
       }
       this.#closeLater()
@@ -151,10 +164,10 @@ export class OpenAccounts implements Accounts {
    * Returns the account that was unused for the longest time. Accounts that a caller uses or holds
    * don't count.
    */
-  #oldest(): OpenAccount | null {
+  #oldest(mayClose: (opened: OpenAccount) => boolean = () => true): OpenAccount | null {
     for (const opened of this.#opened.values()) {
       const { calls, isHeld, ready } = opened
-      if (calls === 0 && !isHeld && ready !== null) return opened
+      if (calls === 0 && !isHeld && ready !== null && mayClose(opened)) return opened
     }
     return null
   }

@@ -8,6 +8,7 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { wrongOptions } from "#internal/session/check-options"
 import { invariant } from "#base/assert"
+import { quote } from "#base/errors"
 import { fleetKeys, withPlaintextKeyring } from "./member/fleet-key.ts"
 import { nodeCrypto } from "#internal/io/crypto/node-crypto"
 import { DeviceProviders } from "#internal/member/state/device-providers"
@@ -32,6 +33,7 @@ import { ServerClock } from "#internal/member/time/server-clock"
 import type { FleetStore } from "./stores/fleet-store.ts"
 import type { Log } from "#internal/core/ports/log"
 import type { FleetSettings } from "./wire/options.ts"
+import { onlyCopyWarning } from "./only-copies.ts"
 import { openSpoolSlots, type SpoolSlots } from "./spool.ts"
 
 const HOST_LENGTH_MAX = 64
@@ -126,6 +128,11 @@ export class Fleet {
     return this.log && withFields(this.log, { account })
   }
 
+  /** See {@link FleetLogin.hasOnlyCopy}. */
+  hasOnlyCopy(account: string): boolean {
+    return this.#logins.get(nameInStore(account))?.hasOnlyCopy === true
+  }
+
   /** Called when the account's session was closed. */
   forget(account: string): void {
     this.#logins.delete(nameInStore(account))
@@ -176,8 +183,10 @@ export class Fleet {
    */
   #open(name: string, account: string | null = null): FleetLogin {
     invariant(!this.#logins.has(name), "the account is already open")
-    const log = this.logFor(account ?? `#${name.slice(0, NAME_SHOWN)}`)
-    const login = new FleetLogin({ ...this.#parts, name, log })
+    const shown = account ?? `#${name.slice(0, NAME_SHOWN)}`
+    const log = this.logFor(shown)
+    const onlyCopy = onlyCopyWarning(`the account ${quote(shown)}`, log)
+    const login = new FleetLogin({ ...this.#parts, name, log, onlyCopy })
     this.#logins.set(name, login)
     return login
   }

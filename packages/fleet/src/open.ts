@@ -3,7 +3,7 @@
  * the session closes.
  */
 
-import { QuorateError } from "#base/errors"
+import { QuorateError, withErrorMessage } from "#base/errors"
 import type { ProviderSettings } from "#oauth/types"
 import { systemClock } from "#internal/io/machine/clock"
 import { openLog } from "#internal/io/machine/log"
@@ -17,8 +17,9 @@ import { offerSecret } from "#internal/session/process/client-secret"
 import { ClusterSession } from "#internal/session/session"
 import type { ClusterStatus, Session } from "#api/types"
 import { type Fleet, openFleet } from "./fleet.ts"
+import type { FleetLogin } from "./member/login.ts"
 
-export { inspectStore } from "./inspect.ts"
+export { inspectStore, WRITES } from "./inspect.ts"
 
 /**
  * @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `PROVIDER_MISMATCH`, and errors of the
@@ -92,10 +93,23 @@ export async function sessionOf(
     provider,
     sharedSecret: () => coordinator.clientSecret(),
     ...(canRecoverFrom && { canRecoverFrom }),
+    explain: (error) => withStoreWords(error, coordinator),
     invite: rejectDeviceCommand,
     closes,
     release,
   })
+}
+
+const ONLY_COPY =
+  "this process has the only copy of the new token, and keeps trying to save it, so don't stop it"
+
+/** Adds what the status has no field for to the error of a caller that has waited in vain. */
+function withStoreWords(error: QuorateError, { hasOnlyCopy, refusal }: FleetLogin): QuorateError {
+  if (error.kind !== "retryable" || error.code === "CLOSED") return error
+  if (refusal === null && !hasOnlyCopy) return error
+  const message = refusal === null ? error.message : `${error.message}: ${refusal.message}`
+  const hints = [hasOnlyCopy && ONLY_COPY, (refusal ?? error).hint]
+  return withErrorMessage(error, message, hints.filter(Boolean).join("; "))
 }
 
 function otherClient(): QuorateError {

@@ -47,7 +47,7 @@ export type ErrorCode =
   | "STORE_FULL" // The disk is full. quorate resumes automatically when there is space.
   | "STORE_FOREIGN" // A file in the directory doesn't belong to quorate. It was not changed.
   | "STORE_FENCED" // Another process has taken over the profile.
-  | "STORE_UNREACHABLE" // The fleet's store is unreachable. quorate resumes automatically when it is back.
+  | "STORE_UNREACHABLE" // The fleet's store is unreachable, or rejects writes. quorate resumes automatically when it works again.
   | "OUTDATED" // The other members run a newer version of quorate. Update this one.
   | "UPDATE_NEEDED" // This operation needs a newer version of quorate on a device. The message says which.
   | "KEY_UNUSABLE" // The profile's key is missing, wrong, or accessible to other users.

@@ -51,6 +51,7 @@ export const OWN_CAUSES = {
   ],
   store_full: ["store_full", "STORE_FULL"],
   store_unreachable: ["store_unreachable"],
+  store_refused: ["store_refused"],
   store_unsecured: ["store_unsecured"],
   key_unusable: ["key_unusable"],
   keychain: ["keychain_locked"],

@@ -258,8 +258,10 @@ function stageOf(given: StageView): DerivedStage {
   if (view.isWitness === true && !view.stopped) return stageNow("ready", hiddenProblem(view))
   if (wallMs >= endsMs) return withOwnTakeover(view, stageWithoutToken(view, endsMs))
   const isLockOpen = lock !== null && lock.doubt === null && !view.stopped
+  // A fleet's refresh can't end while its store fails.
+  const delay = (view.quorum ? null : view.causeWithoutQuorum) ?? state.lastFailure
   return isLockOpen
-    ? { stage: "refreshing", cause: state.lastFailure, untilMs: endsMs }
+    ? { stage: "refreshing", cause: delay, untilMs: endsMs }
     : { stage: "ready", cause: hiddenProblem(view), untilMs: endsMs, isEnding: !canRenew(view) }
 }
 

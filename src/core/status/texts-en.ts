@@ -54,6 +54,7 @@ export const EN = {
     store_failed: "quorate stopped on this device because of a storage error",
     store_full: "the disk is full",
     store_unreachable: "the store that keeps the login cannot be reached",
+    store_refused: "the store that keeps the login rejects writes",
     store_unsecured: "the store could forget which process is refreshing, so no process does",
     key_unusable: "this application's key doesn't match the login in the store",
     keychain: "the keychain with the key of this login can't be opened",
@@ -149,6 +150,7 @@ export const EN = {
     store_failed: "Check the disk, then restart the application.",
     store_full: "Free some space on the disk.",
     store_unreachable: "Check the store and the network.",
+    store_refused: "Check the store's free space, replicas and permissions.",
     key_unusable: "Give this application the key that the fleet logged in with, and restart it.",
     store_unsecured:
       "Check the store's replicas. If some Redis replicas are permanently gone, set the option `replicas`.",

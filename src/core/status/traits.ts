@@ -24,6 +24,7 @@ const TRAITS: Readonly<Partial<Record<Reason, readonly Trait[]>>> = {
   slow_answer: ["may-pass"],
   token_pending: ["may-pass"],
   store_unreachable: ["may-pass"],
+  store_refused: ["may-pass"],
   host_lost: ["may-pass"],
   host_silent: ["may-pass"],
   gateway_lost: ["may-pass"],

@@ -12,13 +12,13 @@ import { timeFromNowText, linesText } from "./text.ts"
 /** Returns a few lines, without a final line feed. */
 export function storeStatusText(status: ClusterStatus): string {
   const { action, detail, title } = describeStage(status)
-  const { nextAttemptAt, quorum } = status
+  const { cause, nextAttemptAt, quorum } = status
   const rows = [
     ["because", detail],
     ["what to do", action],
     ["next attempt", nextAttemptAt !== null && timeFromNowText(nextAttemptAt, Date.now())],
     ["token", tokenRowText(status)],
-    ["store", quorum ? "reachable" : "unreachable"],
+    ["store", quorum || cause === "store_refused" ? "reachable" : "unreachable"],
   ] as const
   const printed = rows.map(([label, text]) => text && `  ${label.padEnd(13)}${text}`)
   return linesText([describeLogin(status, "en"), title, "", ...printed])
@@ -43,13 +43,13 @@ export async function storeWarnings(options: FleetSessionOptions): Promise<strin
  */
 export async function checkStore(options: FleetSessionOptions): Promise<readonly Check[]> {
   try {
-    const { inspectFleetLogin, inspectStore } = await import("#fleet/open")
+    const { inspectFleetLogin, inspectStore, WRITES } = await import("#fleet/open")
     const { settings: client, status } = await inspectFleetLogin(options)
     if (!status.quorum)
       return [check("fault", "store", "does not respond", "check its URL, and the network")]
     const store = check("ok", "store", "responds, and the key decrypts the login")
     const settings = (await inspectStore(options)).map(({ detail, hint, isSound, name }) =>
-      check(isSound ? "ok" : "warn", name, detail, hint),
+      check(isSound ? "ok" : name === WRITES ? "fault" : "warn", name, detail, hint),
     )
     const server = client === null ? [] : await checkServer(client)
     const { action, detail, silent, title } = describeStage(status)

@@ -11,6 +11,7 @@ import type { ProviderSettings } from "#oauth/types"
 import type { QueueRank } from "#internal/core/refresh/planner/types"
 import type {
   ClockReadings,
+  EntryOf,
   LogEntry,
   RefreshLock,
   Demand,
@@ -28,6 +29,7 @@ import type {
   CoordinatorEvent,
   CurrentToken,
 } from "#internal/core/ports/coordinator"
+import { isRefusedWrite } from "../stores/errors.ts"
 import type { StoreRecord } from "../stores/fleet-store.ts"
 import type { TokenEndpoint } from "#internal/core/ports/token-endpoint"
 import { type LoginOwner, LoginRunner } from "#internal/member/login/login-runner"
@@ -49,6 +51,7 @@ import { fleetStatus, stageInputOf } from "./status.ts"
 import { pause, withTimeoutOrNull } from "#base/wait"
 import { LoginLockRank } from "./lock-order.ts"
 import type { FleetLoginOptions } from "./types.ts"
+import { WriteBackoff } from "./write-backoff.ts"
 import type { Clock } from "#internal/core/ports/clock"
 
 /**
@@ -80,11 +83,17 @@ export class FleetLogin implements Coordinator, LoginOwner {
   readonly #order: LoginLockRank
   readonly #commands: ReturnType<typeof fleetCommands>
   readonly #readAgain: RecordRereadTimer
+  readonly #backoff: WriteBackoff
   #sequence = 0
+  /** How many proposals are in progress. */
+  #proposing = 0
   #isAskingForLock = false
   #isReached = false
+  /** True if the planner may propose entries. */
+  #hasLeader = false
   #readsLeft = 0
   #trouble: unknown = null
+  #lastRefusal: QuorateError | null = null
   #hasStopped = false
   #closing: Promise<void> | null = null
 
@@ -110,9 +119,19 @@ export class FleetLogin implements Coordinator, LoginOwner {
       const done = isUrgent ? this.#read() : options.lockOrder.oneAfterTheOther(look)
       void done.then(() => this.#login.decide({ type: "wake" }))
     })
+    this.#backoff = new WriteBackoff({
+      ...options,
+      read,
+      isWriting: () => this.#proposing > 0,
+      changed: () => {
+        this.#storeChanged()
+        // If the store can't be read now, this plans the next read.
+        this.#login.decide({ type: "wake" })
+      },
+    })
     const endpoint = endpointOfCluster(stateMachine, options.endpoint)
     const proposer = this.#sharedLog()
-    this.#proposals = new Proposals(clock, proposer, storeUnreachable)
+    this.#proposals = new Proposals(clock, proposer, () => this.refusal ?? storeUnreachable())
     this.#login = this.#loginRunner(endpoint, proposer)
     this.#commands = this.#commandsTable(endpoint)
   }
@@ -207,8 +226,12 @@ export class FleetLogin implements Coordinator, LoginOwner {
       followed: (state, ours) => this.#login.followed(state, ours),
       applied: (id, entry, verdict) => {
         if (entry.type === "lock") lockOrder.lockRequested(verdict.type === "ignored")
-        if (verdict.type === "applied") this.#stateMachine.noteLogout(id, entry)
+        if (verdict.type === "applied") {
+          this.#stateMachine.noteLogout(id, entry)
+          this.#backoff.reset()
+        }
         this.#login.applied({ entry, verdict }, true)
+        if (!this.#hasLeader) this.#storeChanged()
         this.#proposals.applied(id, verdict)
       },
       ended: (id, result) => {
@@ -218,6 +241,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       },
       reached: () => this.#reached(),
       failed: (error) => this.#failed(error),
+      writeFailed: (error) => this.#failed(error, true),
       putBack: () => log?.info("restored a login that the store had lost"),
     }
   }
@@ -231,7 +255,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
         const { lock } = this.#stateMachine.state
         return lock !== null && this.#elsewhere.until(lock) > clock.nowMs()
       },
-      isReached: () => this.#isReached,
+      isReached: () => this.#hasLeader,
       login: this.#login,
       send,
       server,
@@ -377,6 +401,26 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return isKnown && this.#login.sender.sentAgoMs(lock) !== null
   }
 
+  /** Why the record can't be read or written. Null if it can. */
+  get #failure(): unknown {
+    return this.#trouble ?? this.#backoff.error
+  }
+
+  /** The store's own error, if the status is due to a write that it has rejected. */
+  get refusal(): QuorateError | null {
+    const failure = this.#failure
+    if (failure !== null) return isRefusedWrite(failure) ? failure : null
+    // The store may accept the record, but not the write that secures a refresh lock.
+    const { lastFailure } = this.#stateMachine.state
+    return lastFailure === this.#lastRefusal?.statusCause ? this.#lastRefusal : null
+  }
+
+  /** True if the store lacks a new refresh token that the login needs, and so does the disk. */
+  get hasOnlyCopy(): boolean {
+    if (!this.#login.planner.hasUncommittedResult || this.#log.claim?.spool != null) return false
+    return this.#stateMachine.planned().provider?.settings.replayPolicy.type !== "multi-use"
+  }
+
   /**
    * True if the request in progress left from this process, and not from one whose journal it has
    * taken over.
@@ -394,17 +438,26 @@ export class FleetLogin implements Coordinator, LoginOwner {
     if (knowsLogin) await withTimeoutOrNull(clock, LAST_READ_MS, this.#read())
     this.#stop()
     this.#login.close()
+    this.#options.onlyCopy?.closed()
   }
 
   #stop(): void {
     this.#hasStopped = true
     this.#log.close()
     this.#readAgain.stop()
+    this.#backoff.stop()
     this.#worker.leave()
   }
 
   async #propose(id: string, entry: LogEntry): Promise<void> {
-    if (entry.type !== "lock") return this.#log.propose(id, entry)
+    // A command proposes its entry again and again, whatever the planner knows.
+    if (this.#backoff.isPausing) return this.#recordHandlers().ended(id, "refused")
+    this.#proposing += 1
+    await (entry.type === "lock" ? this.#askForLock(id, entry) : this.#log.propose(id, entry))
+    this.#proposing -= 1
+  }
+
+  async #askForLock(id: string, entry: EntryOf<"lock">): Promise<void> {
     this.#isAskingForLock = true
     const isFree = entry.consent || (await this.#order.letOthersAsk(entry))
     if (isFree) await this.#log.propose(id, entry)
@@ -448,7 +501,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   decided(): void {
-    if (this.#login.planner.needsLeader) this.#readAgain.later("away")
+    if (this.#login.planner.needsLeader && !this.#backoff.isPausing) this.#readAgain.later("away")
     else if (this.#waitsForOther()) {
       const isDoubtful = this.#stateMachine.state.lock?.doubt != null
       this.#readAgain.later(isDoubtful ? "doubtful" : "waiting")
@@ -478,7 +531,15 @@ export class FleetLogin implements Coordinator, LoginOwner {
       this.#login.journalCleanup.forgetHistory()
     }
     if (!this.#isSending && !this.#isAskingForLock) this.#worker.leave()
+    this.#reportOnlyCopy()
     this.#login.updateStage()
+  }
+
+  #reportOnlyCopy(): void {
+    const { onlyCopy } = this.#options
+    if (this.#hasStopped) return
+    if (!this.hasOnlyCopy) onlyCopy?.settled()
+    else if (this.#failure !== null) onlyCopy?.held(this.#failure)
   }
 
   async #read(): Promise<void> {
@@ -489,7 +550,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       this.#failed(error)
       // Try again, because this process may be the only one that knows what the store has
       // forgotten.
-      if (this.#readsLeft > 0) this.#readAgain.later("away")
+      if (this.#readsLeft > 0 && !this.#backoff.isPausing) this.#readAgain.later("away")
       this.#readsLeft -= 1
     }
   }
@@ -508,18 +569,31 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#isReached = true
     this.#trouble = null
     this.#readAgain.somethingChanged()
-    this.#login.decide({ type: "leader", leader: FLEET_MEMBER })
-    this.#login.decide({ type: "caught-up" })
+    this.#storeChanged()
   }
 
-  #failed(error: unknown): void {
-    if (this.#trouble === null) this.#options.log?.info("the store is unreachable", { error })
+  #failed(error: unknown, isWrite: boolean = isRefusedWrite(error)): void {
+    const event = isRefusedWrite(error) ? "the store rejects writes" : "the store is unreachable"
+    if (this.#failure === null) this.#options.log?.info(event, { error })
     this.#trouble = error
+    if (isRefusedWrite(error)) this.#lastRefusal = error
+    if (isWrite) this.#backoff.failed(error)
     // Waiting can't fix this error.
     if (isQuorateError(error) && error.kind !== "retryable") this.#proposals.fail(error)
-    if (!this.#isReached) return this.#changed()
     this.#isReached = false
-    this.#login.decide({ type: "leader", leader: null })
+    this.#storeChanged()
+  }
+
+  /**
+   * Between two attempts to write, the planner acts as without a store: it proposes nothing, and
+   * after a while it gives callers the token that isn't saved yet.
+   */
+  #storeChanged(): void {
+    const hasLeader = this.#isReached && !this.#backoff.isPausing
+    if (hasLeader === this.#hasLeader) return this.#changed()
+    this.#hasLeader = hasLeader
+    this.#login.decide({ type: "leader", leader: hasLeader ? FLEET_MEMBER : null })
+    if (hasLeader) this.#login.decide({ type: "caught-up" })
   }
 
   #view(): Parameters<typeof stageInputOf>[0] {
@@ -534,14 +608,14 @@ export class FleetLogin implements Coordinator, LoginOwner {
       hasStopped: this.#hasStopped && this.#closing === null,
       host: claimant.host,
       isThere: () => true,
-      isReached: this.#isReached,
+      isReached: this.#isReached && this.#backoff.error === null,
       isRead: this.#log.isRead && !this.#log.isAskingOthers,
       // If the request was another process's, that process goes on.
       lastResort: lastResort ?? (({ replaces }) => replaces === null),
       planner: this.#login.planner,
       server,
       stateMachine: this.#stateMachine,
-      trouble: this.#trouble,
+      trouble: this.#failure,
     }
   }
 }

@@ -11,6 +11,7 @@ import { QuorateError } from "#base/errors"
 import { pause, withTimeoutOrNull } from "#base/wait"
 import type { ProposalEnd } from "#internal/core/raft/types"
 import type { ApplyResult, ClusterState, EntryOf, LogEntry } from "#internal/core/refresh/types"
+import { isRefusedWrite, nullIfWithheld, STORE_REFUSED, throwWriteError } from "../stores/errors.ts"
 import type { StoreRecord } from "../stores/fleet-store.ts"
 import {
   type SenderClaim,
@@ -58,8 +59,10 @@ export interface RecordLogHandlers {
   ended(id: string, result: ProposalEnd): void
   /** The store answers. */
   reached(): void
-  /** The store doesn't answer, or its record can't be read. */
+  /** The store doesn't answer, rejects a write, or its record can't be read. */
   failed(error: unknown): void
+  /** An entry wasn't written, although the store answers reads. */
+  writeFailed(error: unknown): void
   /** The store had forgotten something, and this process has put it back. */
   putBack(): void
 }
@@ -126,7 +129,10 @@ export class RecordLog {
     if (store.notify === undefined) return
     this.isAskingOthers = true
     const untilMs = clock.nowMs() + PUT_BACK_MS
-    const asked = store.notify(name).catch((error: unknown) => this.#handlers.failed(error))
+    // A store that rejects the notice still shows that it has no login.
+    const asked = nullIfWithheld(store.notify(name)).catch((error: unknown) =>
+      this.#handlers.failed(error),
+    )
     await withTimeoutOrNull(clock, PUT_BACK_MS, asked)
     while (this.isMissing && clock.nowMs() < untilMs) await pause(clock, 20)
     this.isAskingOthers = false
@@ -198,8 +204,10 @@ export class RecordLog {
       }))
       const secured = await withTimeoutOrNull(this.#options.clock, SECURE_MS, securing)
       return secured === null ? "store_unsecured" : secured.refusal
-    } catch {
-      return "store_unreachable"
+    } catch (error) {
+      if (!isRefusedWrite(error)) return "store_unreachable"
+      this.#handlers.failed(error)
+      return STORE_REFUSED
     }
   }
 
@@ -218,7 +226,7 @@ export class RecordLog {
     for (let tries = 0; tries < SECURE_TRIES; tries += 1) {
       if (!(await this.#isClaimed(lock, attempt))) return "claimed_elsewhere"
       if (typeof this.#revision !== "string") return "store_unsecured"
-      if (await store.secure(name, this.#revision)) return null
+      if (await store.secure(name, this.#revision).catch(throwWriteError)) return null
       const before = this.#revision
       await this.#readStore()
       // No other process has changed the record, so the store itself can't keep it safely now.
@@ -311,10 +319,13 @@ export class RecordLog {
       // Other processes are always notified when a refresh lock ends, and rarely when it starts.
       const tell = !isLock || this.#options.lockOrder.isContested
       if (await this.#swap(next, tell)) return this.#reportApplied(id, entry, verdict)
-    } catch {
+    } catch (error) {
       await this.#readStore()
       const isDone = this.#record.state.auditLog.lines.some((line) => line.text === text)
-      return isDone && this.#reportApplied(id, entry, verdict)
+      if (isDone) return this.#reportApplied(id, entry, verdict)
+      this.#handlers.writeFailed(error)
+      this.#handlers.ended(id, "unknown")
+      return true
     }
     return this.#readAgain()
   }
@@ -332,10 +343,14 @@ export class RecordLog {
   }
 
   /** Writes the record, unless another process was faster. */
-  async #swap(next: FleetRecord, tell: boolean): Promise<boolean> {
+  async #swap(
+    next: FleetRecord,
+    tell: boolean,
+    from: string | null = this.#revision ?? null,
+  ): Promise<boolean> {
     const { store, name, records, stateMachine } = this.#options
     const bytes = records.seal(encodeFleetRecord(next), name)
-    const revision = await store.swap(name, this.#revision ?? null, bytes, tell)
+    const revision = await store.swap(name, from, bytes, tell).catch(throwWriteError)
     if (revision === null) return false
     this.#revision = revision
     this.#record = next
@@ -364,7 +379,6 @@ export class RecordLog {
       }
       // The notice is probably late, and the store has forgotten nothing.
       if (isNotice) continue
-      this.#revision = revision
       const index = Math.max(known.index, theirs.index) + 1
       // A refresh lock may be lost with the missing record, although the store reports the same
       // life. So all processes wait as after a failover. If this refresh lock is in doubt, only the
@@ -374,7 +388,8 @@ export class RecordLog {
           ? `${LOST_RECORD_RUN_ID_PREFIX} ${this.#options.claimant.run}.${index}`
           : theirs.runId
       const runId = lost?.startsWith(LOST_RECORD_RUN_ID_PREFIX) === true ? lost : known.runId
-      if (await this.#swap({ ...known, index, runId }, true)) {
+      // The store's revision isn't noted, so that the next read repeats this write if it fails.
+      if (await this.#swap({ ...known, index, runId }, true, revision)) {
         this.#handlers.putBack()
         return this.#handlers.reached()
       }

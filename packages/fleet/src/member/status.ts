@@ -37,7 +37,8 @@ interface FleetView extends LoginView {
 export function stageInputOf(view: FleetView): StageInput {
   const { hasStopped, isReached, isRead, planner, stateMachine, trouble } = view
   const { state } = stateMachine
-  const away = (isQuorateError(trouble) && AWAY[trouble.code]) || "store_unreachable"
+  const known = isQuorateError(trouble) ? (AWAY[trouble.code] ?? trouble.statusCause) : undefined
+  const away = known ?? "store_unreachable"
   return {
     ...loginStage(view),
     state: withShortestLife({ ...state, pair: planner.uncommittedPair ?? state.pair }, view.at),

@@ -9,6 +9,7 @@
  * grant. A few seconds later, another process would have put back the newest token.
  */
 
+import { throwWriteError } from "../stores/errors.ts"
 import type { FleetParts } from "./types.ts"
 
 /**
@@ -58,7 +59,9 @@ async function waitUntilMs(options: StoreRunOptions, isSame: boolean): Promise<n
   if (waitsUntilMs > clock.nowMs()) return waitsUntilMs
   if (signs.text !== noted) {
     const revision = note?.revision ?? null
-    const written = await store.swap(SIGNS_RECORD, revision, Buffer.from(signs.text), false)
+    const written = await store
+      .swap(SIGNS_RECORD, revision, Buffer.from(signs.text), false)
+      .catch(throwWriteError)
     // Another process was faster, and may have seen a later run.
     if (written === null) return waitUntilMs(options, isSame)
   }

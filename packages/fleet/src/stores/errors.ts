@@ -1,25 +1,35 @@
 /**
- * The errors that callers get when a store can't be used. None of them contains a password, because
- * they only repeat the message of the store's own error.
+ * The errors that callers get when a store can't be used. They repeat the message of the store's
+ * own error, without the secrets and the records that it may quote.
  */
 
 import {
   errorCodeOrNull,
+  isQuorateError,
   sanitizeLine,
   QuorateError,
   quote,
   storeError,
   usageError,
 } from "#base/errors"
+import { withoutSecrets } from "#base/without-secrets"
 
 const MESSAGE_MAX = 300
+/** Redis appends the arguments of an unknown command, and the place of an error in a script. */
+const REDIS_APPENDIX = /,? with args beginning with:.*| script: \w+, on @user_script.*/s
+/** A record in base64 or hexadecimal. */
+const ENCODED = /[A-Za-z\d+/]{48,}=*/g
+/** The `statusCause` while the store answers reads, but rejects writes. */
+export const STORE_REFUSED = "store_refused"
+/** The hint for a rejected write whose reason isn't known here. */
+const WRITE_HINT = "check the store's free space, and the permissions of its user"
 
 /**
  * Makes the error for a store that doesn't answer. It is then unknown whether the last write has
  * happened.
  */
-export function unreachableError(label: string, error: unknown): QuorateError {
-  const message = `can't reach ${label}: ${messageOf(error)}`
+export function unreachableError(label: string, words: string): QuorateError {
+  const message = `can't reach ${label}: ${words}`
   return new QuorateError("STORE_UNREACHABLE", "retryable", message, {
     hint: "check that the store is running and that this machine can connect to it",
     statusCause: "store_unreachable",
@@ -37,8 +47,23 @@ export function isUntrustedCertificateError(error: unknown): boolean {
 }
 
 /** Makes the error for a store that answers, but rejects the request. */
-export function refusalError(label: string, error: unknown, hint?: string): QuorateError {
-  return storeError("STORE_UNUSABLE", `${label} rejected the request: ${messageOf(error)}`, hint)
+export function refusalError(label: string, words: string, hint?: string): QuorateError {
+  return storeError("STORE_UNUSABLE", `${label} rejected the request: ${words}`, hint)
+}
+
+/**
+ * Handles the error of a write that follows a successful read. Unlike a rejected password, a
+ * rejected write is worth repeating: the operator can end it while the process runs.
+ */
+export function throwWriteError(error: unknown): never {
+  if (!isQuorateError(error) || error.code !== "STORE_UNUSABLE") throw error
+  const { hint = WRITE_HINT, message } = error
+  const options = { hint, statusCause: STORE_REFUSED }
+  throw new QuorateError("STORE_UNREACHABLE", "retryable", message, options)
+}
+
+export function isRefusedWrite(error: unknown): error is QuorateError {
+  return isQuorateError(error) && error.statusCause === STORE_REFUSED
 }
 
 export function invalidOption(message: string, hint?: string): QuorateError {
@@ -75,11 +100,12 @@ export function nullIfWithheld<T>(asking: Promise<T>): Promise<T | null> {
  * Returns the message of an error in one line of limited length. If several addresses failed, it is
  * the message of the first one.
  */
-export function messageOf(error: unknown): string {
+export function messageOf(error: unknown, secrets: readonly string[] = []): string {
   const first: unknown = error instanceof AggregateError ? error.errors[0] : error
   const text =
     first instanceof Error
       ? first.message || (errorCodeOrNull(first) ?? first.name)
       : quote(String(first))
-  return sanitizeLine(text.slice(0, MESSAGE_MAX))
+  const words = withoutSecrets(text.replace(REDIS_APPENDIX, ""), secrets).replace(ENCODED, "...")
+  return sanitizeLine(words.length > MESSAGE_MAX ? `${words.slice(0, MESSAGE_MAX)}...` : words)
 }

@@ -22,8 +22,8 @@ import {
   UNAUTHENTICATED,
 } from "./etcd-gateway.ts"
 import { etcdFindings } from "./etcd-findings.ts"
-import { storeDisplayName, readStoreUrl, SCHEMES } from "./store-url.ts"
-import { Store } from "./store.ts"
+import { storeDisplayName, readStoreUrl, SCHEMES, secretsOfUrl } from "./store-url.ts"
+import { Store, type StoreOptions } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
 interface EtcdFleetStoreOptions {
@@ -72,7 +72,8 @@ export function etcdFleetStore(store: string, options: EtcdFleetStoreOptions = {
   const isAnonymous = urls.every(
     ({ params, username }) => username === undefined && !params.has("cert"),
   )
-  return new EtcdFleetStore(new EtcdGateway(urls), label, options.prefix ?? "quorate", isAnonymous)
+  const named = { label, secrets: secretsOfUrl(store) }
+  return new EtcdFleetStore(new EtcdGateway(urls), named, options.prefix ?? "quorate", isAnonymous)
 }
 
 class EtcdFleetStore extends Store implements FleetStore {
@@ -81,9 +82,14 @@ class EtcdFleetStore extends Store implements FleetStore {
   /** True if requests carry neither a user nor a certificate. */
   readonly #isAnonymous: boolean
 
-  constructor(gateway: EtcdGateway, label: string, prefix: string, isNameless: boolean) {
+  constructor(
+    gateway: EtcdGateway,
+    named: Pick<StoreOptions, "label" | "secrets">,
+    prefix: string,
+    isNameless: boolean,
+  ) {
     super({
-      label,
+      ...named,
       authority: "cacert",
       mayRetry: (error) => !(error instanceof EtcdRefusal) || TEMPORARY_ERRORS.has(error.grpc),
       hintFor(error) {

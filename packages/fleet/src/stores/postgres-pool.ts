@@ -15,7 +15,7 @@ import type { Client as ClientOfPg, ClientConfig } from "pg"
 import { oldPackageError } from "#base/errors"
 import { invalidOption, missingPackageError } from "./errors.ts"
 import { withDeadline } from "./retry.ts"
-import { storeDisplayName, readStoreUrl, SCHEMES } from "./store-url.ts"
+import { storeDisplayName, readStoreUrl, SCHEMES, secretsOfUrl } from "./store-url.ts"
 
 export type Row = Readonly<Record<string, unknown>>
 
@@ -53,6 +53,7 @@ export interface QueryResult {
 export interface PostgresAccess {
   /** The store's address for messages. */
   readonly label: string
+  readonly secrets: readonly string[]
   readonly pool: () => Promise<PostgresPool>
   readonly close: () => Promise<void>
 }
@@ -132,12 +133,18 @@ export function postgresAccess(store: string | PostgresPool, option: string): Po
         "set its max to 3",
       )
     }
-    return { label: "PostgreSQL", pool: async () => store, close: async () => undefined }
+    return {
+      label: "PostgreSQL",
+      secrets: [],
+      pool: async () => store,
+      close: async () => undefined,
+    }
   }
   const url = readStoreUrl(store, option, SCHEMES.postgres)
   let opening: Promise<PostgresPool & { end(): Promise<void> }> | null = null
   return {
     label: storeDisplayName("PostgreSQL", url),
+    secrets: secretsOfUrl(store),
     pool: () => (opening ??= openPool(store)),
     async close() {
       const opened = opening

@@ -13,7 +13,7 @@ import type {
   StoreRecord,
   DataLossIndicators,
 } from "./fleet-store.ts"
-import { nullIfWithheld, refusalError } from "./errors.ts"
+import { messageOf, nullIfWithheld, refusalError } from "./errors.ts"
 import { listen, type Listening, NOTIFY, pollRecentlyUsedRecords } from "./postgres-listen.ts"
 import {
   type QueryResult,
@@ -46,6 +46,8 @@ const HINTS: Readonly<Record<string, string>> = {
   "28P01": "check the user and password in the URL",
   "28000": "check the user in the URL, and whether pg_hba.conf allows this machine",
   "3D000": "create the database, or put another name into the URL",
+  "25006": "use the primary, and check its free space and default_transaction_read_only",
+  "42501": "grant this user SELECT, INSERT and UPDATE on the table",
   "53100": "PostgreSQL has no disk space left: free some",
 }
 
@@ -80,6 +82,7 @@ class PostgresFleetStore extends Store implements FleetStore {
   constructor(table: TableStatements, access: PostgresAccess, direct: PostgresAccess) {
     super({
       label: access.label,
+      secrets: access.secrets,
       authority: "sslrootcert",
       mayRetry: isTemporary,
       // A URL that works with psql may fail here. psql encrypts if the server can, but `pg` only
@@ -193,7 +196,7 @@ class PostgresFleetStore extends Store implements FleetStore {
       if (code === "42P07" || code === "23505") return
       if (code !== "42501") throw error
       const hint = `ask the owner of the schema to run: ${definition}; and to grant this user SELECT, INSERT and UPDATE on the table`
-      throw refusalError(this.#access.label, error, hint)
+      throw refusalError(this.#access.label, messageOf(error, this.#access.secrets), hint)
     }
   }
 

@@ -101,7 +101,7 @@ function sentinelError(error: unknown): unknown {
     )
   }
   if (/^(?:NOAUTH|WRONGPASS)\b/.test(reason)) {
-    return refusalError("Redis Sentinel", new Error(reason), "add ?sentinelPassword=... to the URL")
+    return refusalError("Redis Sentinel", reason, "add ?sentinelPassword=... to the URL")
   }
   return new Error(`no Sentinel responds: ${reason}`)
 }

@@ -27,6 +27,7 @@ import {
 } from "./redis-link.ts"
 import { redisFindings } from "./redis-findings.ts"
 import { withDeadline } from "./retry.ts"
+import { secretsOfUrl } from "./store-url.ts"
 import { Store } from "./store.ts"
 import type { ChangeConnection } from "./subscription.ts"
 
@@ -98,6 +99,7 @@ const HINTS: Readonly<Record<string, string>> = {
   WRONGPASS: "check the user and password in the URL",
   OOM: "Redis has no memory left: raise maxmemory, or remove other keys",
   MISCONF: "Redis can't write to its disk: its log says why",
+  NOREPLICAS: "start the missing replicas, or lower min-replicas-to-write",
 }
 /** After these errors, the server may answer soon, or on another connection. */
 const TEMPORARY_ERRORS = new Set([
@@ -122,7 +124,7 @@ export function redisFleetStore(
     throw invalidOption("replicas must be a whole number, 0 or more")
   }
   const dialer = typeof store === "string" ? dialerOfUrl(store) : dialerOfClient(store)
-  return new RedisFleetStore(dialer, prefix, replicas ?? null)
+  return new RedisFleetStore(dialer, secretsOfUrl(store), prefix, replicas ?? null)
 }
 
 class RedisFleetStore extends Store implements FleetStore {
@@ -139,9 +141,15 @@ class RedisFleetStore extends Store implements FleetStore {
   /** If Redis refused to name its life, don't ask again before this time, by `performance.now`. */
   #askRunIdAtMs = 0
 
-  constructor(dialer: RedisDialer, prefix: string, replicas: number | null) {
+  constructor(
+    dialer: RedisDialer,
+    secrets: readonly string[],
+    prefix: string,
+    replicas: number | null,
+  ) {
     super({
       label: dialer.label,
+      secrets,
       authority: "cacert",
       mayRetry(error) {
         const code = replyCode(error)

@@ -3,6 +3,7 @@
  * only show the host and port.
  */
 
+import { tryOrNull } from "#base/errors"
 import { invalidOption } from "./errors.ts"
 
 /** The schemes of each store's URL. The value is true if the scheme uses TLS. */
@@ -101,6 +102,17 @@ function decoded(text: string, option: string): string {
       "write % as %25",
     )
   }
+}
+
+/**
+ * Returns the users, passwords and query values of a URL with any number of hosts, as a store
+ * receives them. An application's own client has none that are known here.
+ */
+export function secretsOfUrl(url: unknown): readonly string[] {
+  if (typeof url !== "string") return []
+  const users = [...url.matchAll(/\/\/([^:/?#]*):?([^/?#]*)@/g)].flatMap((all) => all.slice(1))
+  const values = new URLSearchParams(/\?(.*)/s.exec(url)?.[1]).values()
+  return [...users.map((part) => tryOrNull(() => decodeURIComponent(part)) ?? part), ...values]
 }
 
 /** Returns for example `Redis at db.example:6379`. */

@@ -5,13 +5,15 @@
 
 import { isQuorateError } from "#base/errors"
 import type { RecordChangeListener } from "./fleet-store.ts"
-import { isUntrustedCertificateError, refusalError, unreachableError } from "./errors.ts"
+import { isUntrustedCertificateError, messageOf, refusalError, unreachableError } from "./errors.ts"
 import { retry } from "./retry.ts"
 import { Subscription, type SubscriptionOptions } from "./subscription.ts"
 
-interface StoreOptions extends SubscriptionOptions {
+export interface StoreOptions extends SubscriptionOptions {
   /** How messages name the store. */
   readonly label: string
+  /** What messages must not repeat. */
+  readonly secrets: readonly string[]
   /**
    * Returns true if another attempt may help. Untrusted certificates and errors of quorate itself
    * are never tried again.
@@ -44,7 +46,7 @@ export class Store {
 
   /** @throws QuorateError */
   async callWithRetries<T>(attempt: (forMs: number) => Promise<T>): Promise<T> {
-    const { authority, hintFor, mayRetry, label } = this.#options
+    const { authority, hintFor, mayRetry, label, secrets } = this.#options
     const mayPass = (error: unknown): boolean =>
       !isQuorateError(error) && !isUntrustedCertificateError(error) && mayRetry(error)
     try {
@@ -56,9 +58,10 @@ export class Store {
       const hint = isUntrustedCertificateError(error)
         ? `add its CA certificate to the URL: ?${authority}=/path/of/ca.pem`
         : hintFor(error)
+      const words = messageOf(error, secrets)
       throw hint === undefined && mayRetry(error)
-        ? unreachableError(label, error)
-        : refusalError(label, error, hint)
+        ? unreachableError(label, words)
+        : refusalError(label, words, hint)
     }
   }
 

@@ -1,0 +1,73 @@
+// What a process says and does while the store lacks its new token.
+
+import { spawnSync } from "node:child_process"
+
+import { expect, onTestFinished, test, vi } from "vitest"
+
+import { memoryEngine } from "../../../cluster/simulate/world/fleet-store.ts"
+import { storeError } from "../../../src/core/base/errors.ts"
+import { systemClock } from "../../../src/io/machine/clock.ts"
+import { login, server } from "../../../test/session/profiles.ts"
+import { OpenAccounts } from "../src/accounts.ts"
+import { Fleet } from "../src/fleet.ts"
+import { parseFleetOptions } from "../src/wire/options.ts"
+
+const IDLE_MS = 600_000
+
+test.each([
+  ["has nothing left to do", "", 1],
+  ["exits", "process.exit()", 1],
+  ["closes the session", "warning.closed()", 1],
+  ["closes the session and exits at once", "warning.closed(); process.exit()", 1],
+  ["has saved the token", "warning.settled(); warning.closed()", 0],
+])("a process that %s warns as often as it loses a token", { tags: ["long"] }, (_, end, count) => {
+  const source = `
+    import { onlyCopyWarning } from ${JSON.stringify(new URL("../src/only-copies.ts", import.meta.url))}
+    const warning = onlyCopyWarning("billing", null)
+    warning.held(new Error("a secret"))
+    warning.held(new Error("a secret"))
+    await new Promise(setImmediate)
+    ${end}`
+  const args = ["--conditions=quorate-source", "--input-type=module", "--eval", source]
+
+  const { stderr } = spawnSync(process.execPath, args, { encoding: "utf8" })
+
+  expect(stderr.match(/has the only copy of the new token of billing/g)).toHaveLength(1)
+  expect(stderr.match(/is discarding the only copy .*`spool`/g) ?? []).toHaveLength(count)
+  expect(stderr).not.toContain("secret")
+})
+
+test("an unused account stays open while it has the only copy", { tags: ["long"] }, async () => {
+  const as = await server()
+  const provider = { issuer: as.issuer, clientId: as.clientId, replayPolicy: "strict" }
+  const given = { cluster: { redis: "redis://127.0.0.1:1" }, key: "env:NOT_READ", provider }
+  const store = memoryEngine().open()
+  const fleet = new Fleet(parseFleetOptions(given, true), store, [new Uint8Array(32)], null)
+  const first = await new OpenAccounts(fleet).open("billing")
+  await login(as, first)
+  await first.close()
+  const accounts = new OpenAccounts(fleet)
+  onTestFinished(() => (vi.restoreAllMocks(), accounts.close()))
+  vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  const timer = vi.spyOn(systemClock, "timer")
+  as.knobs.delayAfterCommitMs = Infinity
+  const caller = new AbortController()
+  const call = accounts.getToken("billing", { mode: "force", signal: caller.signal })
+  await vi.waitFor(() => expect(as.counters().posts).toBe(1))
+  vi.spyOn(store, "swap").mockRejectedValue(storeError("STORE_UNUSABLE", "the store is full"))
+  as.knobs.delayAfterCommitMs = 0
+  await vi.waitFor(() => expect(fleet.hasOnlyCopy("billing")).toBe(true))
+  timer.mockClear()
+  caller.abort()
+  await call.catch(() => {})
+
+  const close = vi.spyOn(Object.getPrototypeOf(first) as typeof first, "close")
+  const atMs = systemClock.nowMs() + IDLE_MS + 1
+  const [, idle] = timer.mock.calls.findLast(([dueMs]) => dueMs > atMs - IDLE_MS / 2) ?? []
+  const now = vi.spyOn(systemClock, "nowMs").mockReturnValue(atMs)
+  idle?.()
+  now.mockRestore()
+
+  expect(idle).toBeDefined()
+  expect(close).not.toHaveBeenCalled()
+})
