@@ -8,7 +8,7 @@ import { quote } from "./errors.ts"
 /** The scheme, the user part as URL parsers find it, and the rest. */
 const PARTS = /^([^/?]*\/\/)?([^/?]*@)?(.*)$/s
 /** An unescaped `/` or `?` in a password makes it look like a port that isn't a number. */
-const CUT_PASSWORD = /^([^/?]*\/\/)[^/?@[]*:(?!\d*(?:[/?#]|$))[^/?@]*[/?].*@/s
+const CUT_PASSWORD = /^([^/?]*\/\/)[^/?@[]*:(?!\d*(?:[/?#]|$))[^/?]*[/?].*@/s
 
 /**
  * Replaces the query with `?...` and the user part with `...@`. Every URL that a user gave passes

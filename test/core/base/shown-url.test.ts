@@ -11,6 +11,7 @@ test.for([
   ["https://me:sec@ret@host.example", "https://...@host.example"],
   ["https://me:sec#ret@host.example", "https://...@host.example"],
   ["https://me:sec/ret@host.example/path", "https://..."],
+  ["https://me:se@c/ret@host.example/path", "https://..."],
   ["https://me:sec?ret@host.example/path", "https://..."],
   ["me:secret@host.example/path?secret", "...@host.example/path?..."],
 ] as const)("%s is shown as %s", ([url, shown]) => {
