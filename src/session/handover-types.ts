@@ -2,7 +2,7 @@
  * What a session offers beyond the public `Session`. Packages use it through plugin/handover.ts.
  */
 
-import type { ProviderSettings, TokenResponse } from "../core/oauth/types.ts"
+import type { ProviderSettings, RequestFormat, TokenResponse } from "../core/oauth/types.ts"
 import type { ExportTarget } from "../core/ports/commands.ts"
 import type { CurrentToken } from "../core/ports/coordinator.ts"
 import type { Epoch } from "../core/refresh/types.ts"
@@ -15,6 +15,8 @@ export interface LoginFacts extends Pick<
 > {
   /** Absent if it isn't known here. */
   readonly server?: Pick<ProviderSettings, "issuer" | "tokenEndpoint"> | undefined
+  /** The headers that a request for the server's metadata needs. */
+  readonly format?: RequestFormat | undefined
 }
 
 /** Gets an access token that came without a refresh token, which no cluster can keep. */

@@ -466,7 +466,8 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const token = this.#parts.coordinator.token()
     const { earlyRefreshMs, hasOneToken, serverFields, target, targets } = token ?? {}
     const server = token?.client ?? this.#provider.settings() ?? undefined
-    return { earlyRefreshMs, hasOneToken, server, serverFields, target, targets }
+    const { format } = this.#provider
+    return { earlyRefreshMs, format, hasOneToken, server, serverFields, target, targets }
   }
 
   async exportLogin(target: ExportTarget): Promise<void> {

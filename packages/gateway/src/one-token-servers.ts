@@ -25,20 +25,20 @@ export class OneTokenServers {
   readonly #byIssuer = new Map<string, Lookup>()
 
   /** False if the server is of another kind, or if that isn't known yet. Never rejects. */
-  async includes({ hasOneToken, server }: LoginFacts): Promise<boolean> {
+  async includes({ format, hasOneToken, server }: LoginFacts): Promise<boolean> {
     if (hasOneToken === true) return true
     const known = server && serverOfSettings(server)
     if (known != null || server?.issuer == null) return known?.hasOneToken === true
-    const lookup = this.#lookUp(server.issuer)
+    const lookup = this.#lookUp(server.issuer, format)
     const waitMs = Math.max(lookup.waitsUntilMs - systemClock.nowMs(), 0)
     return (await withTimeoutOrNull(systemClock, waitMs, lookup.hasOneToken)) === true
   }
 
-  #lookUp(issuer: string): Lookup {
+  #lookUp(issuer: string, format: LoginFacts["format"]): Lookup {
     const earlier = this.#byIssuer.get(issuer)
     if (earlier !== undefined && systemClock.nowMs() < earlier.retryAtMs) return earlier
     const lookup: Lookup = {
-      hasOneToken: discover(issuer).then(
+      hasOneToken: discover(issuer, { format }).then(
         ({ known }) => known?.hasOneToken === true,
         () => {
           lookup.retryAtMs = systemClock.nowMs() + RETRY_MS
@@ -46,7 +46,8 @@ export class OneTokenServers {
         },
       ),
       retryAtMs: Infinity,
-      waitsUntilMs: systemClock.nowMs() + WAIT_MS,
+      // A server that has failed once would delay a request every minute.
+      waitsUntilMs: systemClock.nowMs() + (earlier === undefined ? WAIT_MS : 0),
     }
     this.#byIssuer.set(issuer, lookup)
     return lookup

@@ -9,6 +9,7 @@ import { placeholderFor } from "../src/clients.ts"
 import type { Session } from "../../../src/index.ts"
 import { readStoredLogin } from "../../../src/session/profile/cached-token.ts"
 import { type MockedServer, mockedServer, TOKENS } from "../../../test/helpers/mocked-server.ts"
+import { serve } from "../../adapters/test/api.ts"
 import { app, inBrowser } from "../../../test/session/login/mocked-login.ts"
 import { directory, open } from "../../../test/session/profiles.ts"
 import { gatewayOf, inFrontOf } from "./gateways.ts"
@@ -93,6 +94,22 @@ test.each([
 
   expectStated(await ask(), token, seconds)
   expect(as.state.issued).toBe(token === "at" ? 0 : 1)
+})
+
+test("the gateway's request for the metadata has the provider's headers", async () => {
+  const keys: unknown[] = []
+  const issuer = await serve((request, response) => {
+    keys.push(request.headers["x-key"])
+    response.writeHead(404).end()
+  })
+  const provider = { issuer, clientId: "app", headers: { "x-key": "k" } }
+  const session = await open({ profile: directory(), provider })
+  await session.login({ tokens: { ...TOKENS, expires_in: LIFE_S } })
+  const ask = await programAt(session)
+
+  await ask()
+
+  await vi.waitFor(() => expect(keys[0]).toBe("k"))
 })
 
 test("after the stated expiry, the token endpoint refreshes first", async () => {

@@ -116,6 +116,11 @@ export class SessionProvider {
       : this.#updated(own)
   }
 
+  /** The encoding and the headers that this device is configured with. */
+  get format(): KnownProvider["format"] {
+    return (this.#own() ?? this.#parts.provider)?.format
+  }
+
   /**
    * Finds out before the user is asked whether the member would take a login of this session.
    *

@@ -69,6 +69,7 @@ test.for(["--token-endpoint", "--issuer"])(
     const adopted = await one.run("adopt", file, "--yes")
 
     expect([first.code, set.code, adopted.code]).toEqual([3, 0, 0])
+    expect(first.stderr).toContain("use --issuer URL instead")
     expect(set.stdout).toMatch(/^Set up\. Next[^\n]*quorate adopt FILE/)
     expect(/quorate login$/m.test(set.stdout)).toBe(option === "--issuer")
     expect(adopted.stderr).toContain("stop or delete every copy of this file on other machines")

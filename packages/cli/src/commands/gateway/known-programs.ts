@@ -6,6 +6,7 @@
 import { shownUrl } from "#base/shown-url"
 import { shellWord } from "#base/typed"
 import { asObjectOrEmpty, type JsonObject, parseJson } from "#oauth/json"
+import { serverOfSettings } from "#oauth/servers/find"
 import { documentOf, type FileLogin, ownTokenUrl, textAt } from "#gateway/adoption"
 import { reconnectCommand } from "./reconnect-command.ts"
 
@@ -132,6 +133,13 @@ export function initOptionsFor(file: string, text: string, login: FileLogin): st
   const secret = login.hasSecret ? ["--client-secret-file", file] : []
   const words = [...server, "--client-id", clientOfProgram(text, login) || "ID", ...secret]
   return words.map(shellWord).join(" ")
+}
+
+/** Completes a hint with these options. Only metadata shows what kind a self-hosted server is. */
+export function withIssuerAdvice(hint: string, login: FileLogin): string {
+  const tokenEndpoint = ownTokenUrl(login)
+  if (tokenEndpoint === null || serverOfSettings({ issuer: null, tokenEndpoint })) return hint
+  return `${hint}. If the server publishes metadata, as a self-hosted GitLab does, use --issuer URL instead of --token-endpoint`
 }
 
 /** Returns the command that logs the program in at its own server, if it is known. */
