@@ -9,7 +9,7 @@ import { HEADER_BYTES_MAX } from "../../src/io/http/repair-headers.ts"
 import { rawServer } from "../io/oauth/misbehaving.ts"
 
 /** Writes a response with this JSON, whose first member is the refresh token. */
-export type Respond = (socket: Socket, json: string) => void
+export type Respond = (socket: Socket, json: string, request: string) => void
 
 const OK = "HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n"
 const sized = (body: string, headers = "", head = OK): string =>
@@ -49,6 +49,10 @@ export const COMPLETE: Readonly<Record<string, Respond>> = {
   "bare line feeds": closing((json) => sized(json).replaceAll("\r\n", "\n")),
   "the length twice": closing((json) => sized(json, `content-length: ${json.length}\r\n`)),
   "two different lengths": withHeaders("content-length: 5\r\n"),
+  "two different lengths from a server that closes only on request": (socket, json, request) =>
+    socket[/^connection: close/im.test(request) ? "end" : "write"](
+      sized(json, "content-length: 5\r\n"),
+    ),
   "a length beside chunks": closing((json) =>
     chunked(`${chunk(json)}0\r\n\r\n`, "content-length: 5\r\n"),
   ),
@@ -112,7 +116,7 @@ export async function rotatingEndpoint(): Promise<RotatingEndpoint> {
     const count = (endpoint.issued += 1)
     const tokens = { refresh_token: `rt-${count}`, access_token: `at-${count}` }
     endpoint.next = USUAL
-    next(socket, JSON.stringify({ ...tokens, token_type: "Bearer", expires_in: 3_600 }))
+    next(socket, JSON.stringify({ ...tokens, token_type: "Bearer", expires_in: 3_600 }), request)
   })
   onTestFinished(() => server.close())
   const endpoint: RotatingEndpoint = { url: server.url, issued: 0, reused: 0, next: USUAL }

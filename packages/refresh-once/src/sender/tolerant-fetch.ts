@@ -42,7 +42,7 @@ export const tolerantFetch: Fetch = async (url, { signal, ...init }) => {
     const chunks: Uint8Array[] = []
     for await (const chunk of body ?? []) chunks.push(chunk)
     const target = new URL(origin + path)
-    const all = { connection: "keep-alive", ...headers, host: target.host }
+    const all = { ...headers, connection: "close", host: target.host }
     const request = { body: Buffer.concat(chunks), headers: all, method, signal }
     last = await sendOnOwnConnection(target, request, {
       isLikeFetch: true,
