@@ -4,7 +4,6 @@
  */
 
 import { omitUndefined } from "../core/base/defined.ts"
-import { tryOrNull } from "../core/base/errors.ts"
 import { expiryDateMs } from "../core/base/expiry.ts"
 import { shownUrl } from "../core/base/shown-url.ts"
 import type { Clock } from "../core/ports/clock.ts"
@@ -191,7 +190,6 @@ export function loginStage(
 
 export class StatusReport {
   readonly #options: StatusReportOptions
-  #written: { readonly at: string; readonly state: ClusterState | null } | null = null
 
   constructor(options: StatusReportOptions) {
     this.#options = options
@@ -298,7 +296,7 @@ export class StatusReport {
     const policy = stateMachine.planned().provider?.settings.replayPolicy
     const view = this.#view()
     const ownTakeoverFromMs = view.planner.ownTakeoverFromMs(view.at)
-    const mayTakeOver = ownTakeoverFromMs !== null && !login.loginRunner.isBehindStorage
+    const mayTakeOver = ownTakeoverFromMs !== null && !login.loginRunner.isBehindLog
     return {
       ...loginStage(view),
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
@@ -351,24 +349,12 @@ export class StatusReport {
     if (inUse.epoch === 0 && localLogout.endedEpoch === 0) return null
     // A leader has announced entries that may include a new login.
     if (replicatedLog.hasQuorum && !replicatedLog.parts.backlog.isEmpty) return null
-    const written = this.#writtenState()
+    const written = replicatedLog.parts.views.writtenState
     if (written === null || written.epoch === 0) return null
     if (written.pair === null || localLogout.verdict(written) !== "serve")
       return inUse.pair === null ? "logged_out" : null
     const isInUse = written.epoch === inUse.epoch && loginRunner.planner.uncommittedPair === null
     return isInUse ? (written.dead?.cause ?? null) : null
-  }
-
-  /** Reads the disk once for each end of the log. Null if it can't be read. */
-  #writtenState(): ClusterState | null {
-    const { replicatedLog, runner } = this.#options
-    const { views } = replicatedLog.parts
-    const { applied, lastIndex, lastTerm } = runner.status
-    if (applied === lastIndex) return views.applied
-    const at = `${lastTerm}.${lastIndex}`
-    if (this.#written?.at !== at)
-      this.#written = { at, state: tryOrNull(() => views.written().state) }
-    return this.#written.state
   }
 
   #view(): LoginView {

@@ -254,8 +254,8 @@ export interface Session {
    *   to refresh.
    * @throws QuorateError `HOLDS_TURN` or `NO_QUORUM` if there is a risk that the last preview
    *   didn't show, or a refresh of which this member learns only now. `NO_QUORUM`, also for a
-   *   preview, if the storage witness shows that another device has refreshed, and this one can't
-   *   get the new token yet. Nothing is sent then.
+   *   preview, if this member has seen that another device has refreshed, as in the storage
+   *   witness, but can't use the new token yet. Nothing is sent then.
    */
   takeOver(options?: { readonly preview?: boolean | undefined }): Promise<TakeOverPreview>
   /**

@@ -1,5 +1,5 @@
-// A device has read in the storage that its token was used, and can't apply that. No consent lets
-// it send the token.
+// A device has read in the storage, or in its own log, that its token was used, and can't apply
+// that. No consent lets it send the token.
 // @module-tag long
 
 import { describe, expect, test } from "vitest"
@@ -160,4 +160,34 @@ test("a server that allows reuse still gets the token", async () => {
 
   expect(await takeOver(apart, true)).toEqual({ type: "safe" })
   expect(await apart.getsToken(apart.laptop)).toBe(true)
+})
+
+describe("a follower that has written a newer pair, and lost the quorum before its commit", () => {
+  async function leftAlone(options = {}): Promise<{ cluster: Scenario; at: number }> {
+    const cluster = await Scenario.loggedIn({ ...options, real: false })
+    const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
+    const at = (leader + 1) % 3
+    cluster.demand(leader)
+    await cluster.until("it has the entry", () => cluster.state(at).pair?.generation === 2)
+    for (const other of cluster.members) if (other.at !== at) other.crash()
+    await cluster.runFor(2 * HOUR_MS)
+    expect(cluster.at(at).token()?.generation).toBe(1)
+    return { cluster, at }
+  }
+
+  test.for([EAGER, {}])("sends nothing until another member is back (%j)", async (options) => {
+    const { at, cluster } = await leftAlone(options)
+    const { counts } = cluster.world.server
+
+    const takeover = cluster.finish(cluster.at(at).takeOver(false))
+    await expect(takeover).rejects.toThrow(/another device has refreshed.*needs a quorum/)
+    cluster.demand(at)
+    await cluster.runFor(MINUTE_MS)
+    expect(counts.posts).toBe(1)
+
+    for (const member of cluster.members) member.start()
+    await cluster.until("all have that pair", () => cluster.all("1.2"), 2 * MINUTE_MS)
+    cluster.demand(at)
+    await cluster.until("all have a new token", () => cluster.all("1.3"), 2 * MINUTE_MS)
+  })
 })

@@ -48,7 +48,7 @@ async function loseQuorumBeforeResend(): Promise<Counts> {
   return observer.reached
 }
 
-/** Reaches the verdict `spent-in-storage`, which needs a storage witness. */
+/** Reaches the verdict `spent-in-log`, which needs a storage witness. */
 async function readNewerPairInStorage(): Promise<Counts> {
   const observer = observerWith()
   const options = { fallback: "eager", hasStorageWitness: true, observer } as const

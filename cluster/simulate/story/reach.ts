@@ -20,7 +20,7 @@ const VERDICTS: Readonly<Record<SendVerdict, true>> = {
   "already-rejected": true,
   "maybe-spent": true,
   "spent-by-peer": true,
-  "spent-in-storage": true,
+  "spent-in-log": true,
 }
 
 const ENTRIES: Readonly<Record<LogEntry["type"], true>> = {

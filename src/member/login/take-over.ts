@@ -52,12 +52,12 @@ export class TakeOverCommand {
     this.#options = options
   }
 
-  /** @throws QuorateError `NO_QUORUM` if the storage witness shows that the token has been used. */
+  /** @throws QuorateError `NO_QUORUM` if a log shows that the token has been used. */
   async preview(): Promise<TakeOverPreview> {
     const { clock, views } = this.#options
     await views.retryStorage()
     const { risk } = await this.#confirmAndAssess()
-    if (risk.type !== "hopeless") this.#throwIfBehindStorage()
+    if (risk.type !== "hopeless") this.#throwIfBehindLog()
     const lock = views.applied.lock?.number ?? null
     this.#preview = { lock, isSafe: risk.type === "safe", untilMs: clock.nowMs() + PREVIEW_MS }
     return risk
@@ -73,7 +73,7 @@ export class TakeOverCommand {
     const seen = this.#takePreview() ?? { lock: before.lock?.number ?? null, isSafe: false }
     const { previous, risk } = await this.#assessAgain(seen)
     if (risk.type === "hopeless") return risk
-    this.#throwIfBehindStorage()
+    this.#throwIfBehindLog()
     if (rejoin.waitsToRejoin) {
       const message =
         "this device is still checking with the others whether its files are up to date"
@@ -93,10 +93,9 @@ export class TakeOverCommand {
   }
 
   /** Only explains. The gate refuses the request in any case, also if the news comes later. */
-  #throwIfBehindStorage(): void {
+  #throwIfBehindLog(): void {
     const { loginRunner, storageWitness } = this.#options
-    if (storageWitness !== undefined && loginRunner.isBehindStorage)
-      throw behindStorage(storageWitness)
+    if (loginRunner.isBehindLog) throw behindLog(storageWitness)
   }
 
   /** After a safe preview the user has accepted no risk, so this waits briefly for the quorum. */
@@ -151,8 +150,15 @@ function unseenLock(state: ClusterState, holder: MemberId): QuorateError {
   return new QuorateError("HOLDS_TURN", "refused", message, ASK_AGAIN)
 }
 
-function behindStorage({ detail, state, writeFailure }: StorageWitnessLink): QuorateError {
-  const problem = writeFailure?.problem ?? state ?? "ok"
+function behindLog(storageWitness: StorageWitnessLink | undefined): QuorateError {
+  if (storageWitness?.state == null) {
+    const message =
+      "nothing was sent, because another device has refreshed, and this one needs a quorum to use the new token"
+    const hint = "start another device. If they are permanently lost, call `recover()`"
+    return new QuorateError("NO_QUORUM", "retryable", message, { hint })
+  }
+  const { detail, state, writeFailure } = storageWitness
+  const problem = writeFailure?.problem ?? state
   const [cause, fix] =
     problem === "ok" || problem === "pending"
       ? ["it is slow, or this device has no vote", "wait a moment, or start another device"]

@@ -10,12 +10,14 @@
  * A step that can't be undone reads the applied view after {@link LogViews.confirm}.
  */
 
+import { tryOrNull } from "../../core/base/errors.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import type { Transport } from "../../core/ports/transport.ts"
 import { CONFIRM_OPTIONAL_MS } from "../../core/refresh/timings.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
-import type { ClusterState } from "../../core/refresh/types.ts"
+import { isReplacedIn } from "../../core/refresh/state/stored-use.ts"
+import type { ClusterState, TokenPair } from "../../core/refresh/types.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { StorageWitnessLink } from "../types.ts"
 import { Confirmation } from "./confirmation.ts"
@@ -44,6 +46,7 @@ export const PEERS_MS = 1_000
 
 export class LogViews {
   readonly #options: LogViewsOptions
+  #written: { readonly at: string; readonly state: ClusterState | null } | null = null
 
   constructor(options: LogViewsOptions) {
     this.#options = options
@@ -65,6 +68,27 @@ export class LogViews {
     stateMachine.restore(disk?.snapshot.data ?? new Uint8Array())
     for (const entry of disk?.entries ?? []) if (entry.type === "app") stateMachine.apply(entry)
     return stateMachine
+  }
+
+  /** The state of {@link written}. Reads the disk once for each end of the log. Null if that fails. */
+  get writtenState(): ClusterState | null {
+    const { applied, lastIndex, lastTerm } = this.#options.runner.status
+    if (applied === lastIndex) return this.applied
+    const at = `${lastTerm}.${lastIndex}`
+    if (this.#written?.at !== at)
+      this.#written = { at, state: tryOrNull(() => this.written().state) }
+    return this.#written.state
+  }
+
+  /**
+   * True if this member's own disk or the storage witness has an entry that replaces the pair.
+   * Whether it was committed doesn't matter, because the server has used the token in any case.
+   */
+  hasReplaced(pair: TokenPair): boolean {
+    const own = this.writtenState
+    // A login or a logout that only this disk has may be an attempt that has failed.
+    if (own?.epoch === pair.epoch && isReplacedIn(own, pair, own.incarnation ?? 0)) return true
+    return this.#options.storageWitness?.hasReplaced(pair) === true
   }
 
   /**

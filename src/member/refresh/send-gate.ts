@@ -62,8 +62,8 @@ export interface SendGate {
   readonly confirm: (withinMs: number, behindMs?: number) => Promise<Confirmation>
   readonly fallback: Fallback
   readonly peerCheck: PeerKnowledge
-  /** See `StorageWitnessLink.hasReplaced`. */
-  readonly isReplacedInStorage: (pair: TokenPair) => boolean
+  /** See `LogViews.hasReplaced`. */
+  readonly isReplacedInLog: (pair: TokenPair) => boolean
   readonly oldDisk: RestoredDisk
   readonly stateMachine: StateMachine
   /** Its journal has this member's earlier requests. */
@@ -273,7 +273,7 @@ function stateOf<Result>(
     isPaused: attempt.isPaused() || leftMs < 0 || isTooEarly,
     journal: journalState(gate, attempt, history),
     peers: peerCheck.knowledge(pair, lock !== null, inquiry),
-    isReplacedInStorage: () => gate.isReplacedInStorage(pair),
+    isReplacedInLog: () => gate.isReplacedInLog(pair),
   }
 }
 

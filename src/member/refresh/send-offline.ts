@@ -128,7 +128,7 @@ export class OfflineSender {
       case "needs-lock":
       case "spent-by-peer":
         return ended({ type: "unsent", cause: TOO_LATE })
-      case "spent-in-storage":
+      case "spent-in-log":
         return ended({ type: "unsent", cause: UNCONFIRMED })
     }
   }

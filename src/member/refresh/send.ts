@@ -319,7 +319,7 @@ export class RefreshSender {
       case "spent-by-peer":
         return { type: "unsent", cause: "spent_elsewhere" }
       case "needs-lock":
-      case "spent-in-storage":
+      case "spent-in-log":
         return { type: "unsent", cause: UNCONFIRMED }
       case "superseded":
         return gate.isOver()

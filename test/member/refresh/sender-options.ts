@@ -20,7 +20,7 @@ export function senderOptions(
     fallback: "proof",
     hasLeader: () => false,
     hasStandby: () => false,
-    isReplacedInStorage: () => false,
+    isReplacedInLog: () => false,
     isLoggedOut: () => false,
     isOver: () => false,
     oldDisk: { holds: () => false },

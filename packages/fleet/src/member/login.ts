@@ -163,7 +163,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       // A fleet is a single member, so it has no peers or witness to ask or to write to.
       members: undefined,
       peerCheck: { knowledge: () => "nothing-newer", ask: () => Promise.resolve(null) },
-      isReplacedInStorage: () => false,
+      isReplacedInLog: () => false,
       peers: null,
       transport: { send: () => {} },
       // It has no profile: no disk is restored, and a logout is only written to the record.

@@ -60,10 +60,10 @@ export interface SendState {
    */
   readonly peers: "unasked" | "newer-pair" | "open-request" | "nothing-newer"
   /**
-   * True if the storage witness has shown a later pair, which this member hasn't applied. Finding
-   * that out means applying the storage's log, so an ordinary refresh doesn't ask.
+   * True if this member's disk or the storage witness has a later pair, which it hasn't applied.
+   * Finding that out means reading a whole log, so an ordinary refresh doesn't ask.
    */
-  readonly isReplacedInStorage: () => boolean
+  readonly isReplacedInLog: () => boolean
 }
 
 /** What this member's journal says about earlier requests with the same token. */
@@ -93,7 +93,7 @@ export type SendVerdict =
   | "already-rejected"
   | "maybe-spent"
   | "spent-by-peer"
-  | "spent-in-storage"
+  | "spent-in-log"
 
 /** The first rule that applies decides. */
 export function maySend(state: SendState): SendVerdict {
@@ -116,7 +116,7 @@ export function maySend(state: SendState): SendVerdict {
   if (policy === "multi-use") return "send"
   if (state.quorum === "unasked" && !toleratesReplay(policy)) return "ask-quorum"
   if (state.quorum === "unreachable" && needsQuorum(state)) return "needs-lock"
-  if (!followsLog(state) && state.isReplacedInStorage()) return "spent-in-storage"
+  if (!followsLog(state) && state.isReplacedInLog()) return "spent-in-log"
   if (peers === "unasked") return "ask-peers"
   return peers === "nothing-newer" ? "send" : "spent-by-peer"
 }
@@ -126,7 +126,7 @@ export function needsQuorum({ hasConsent, isInWindow, lock }: SendState): boolea
   return lock === "resend" && !hasConsent && !isInWindow
 }
 
-/** Such a request needs no second opinion. The storage may have entries that were never committed. */
+/** Such a request needs no second opinion. A log may have entries that were never committed. */
 function followsLog({ hasConsent, lock, quorum }: SendState): boolean {
   return lock !== "none" && !hasConsent && quorum !== "unreachable"
 }

@@ -1,6 +1,6 @@
 /**
- * Decides whether the log in a storage witness proves that a refresh token is outdated. A device
- * can read that log long before it can apply it, because applying may need a write, or a vote.
+ * Decides whether a stored log proves that a refresh token is outdated. A device can read the log of
+ * a storage witness, or its own last entries, long before a quorum lets it apply them.
  */
 
 import { type ClusterState, isOlder, type TokenPair } from "../types.ts"

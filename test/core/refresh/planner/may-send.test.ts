@@ -25,7 +25,7 @@ function stateWith(change: Change): SendState {
     isGrantDead: false,
     isPaused: false,
     peers: "nothing-newer",
-    isReplacedInStorage: () => false,
+    isReplacedInLog: () => false,
     ...change,
     journal: { isBusy, isIncomplete, response, unknownOutcomes },
   }
@@ -36,7 +36,7 @@ const NO_QUORUM = { lock: "none", hasLeader: false } as const
 const EAGER = { ...NO_QUORUM, fallback: "eager" } as const
 const MULTI_USE = { ...NO_QUORUM, policy: "multi-use" } as const
 const DEAD = { lock: "none", isGrantDead: true, response: "rejected" } as const
-const STORED = { isReplacedInStorage: () => true } as const
+const STORED = { isReplacedInLog: () => true } as const
 const RESEND = { lock: "resend", unknownOutcomes: 1 } as const
 
 const TABLE: readonly (readonly [string, Change, SendVerdict])[] = [
@@ -93,15 +93,15 @@ const TABLE: readonly (readonly [string, Change, SendVerdict])[] = [
   ["a peer has a newer pair, takeover", { peers: "newer-pair", ...CONSENT }, "spent-by-peer"],
   ["a peer has a newer pair, multi-use", { peers: "newer-pair", policy: "multi-use" }, "send"],
 
-  ["the storage has a newer pair, eager", { ...STORED, ...EAGER }, "spent-in-storage"],
-  ["the same, takeover", { ...STORED, ...NO_QUORUM, ...CONSENT }, "spent-in-storage"],
-  ["the same, takeover under a lock", { ...STORED, ...RESEND, ...CONSENT }, "spent-in-storage"],
-  ["the same, takeover of a dead grant", { ...STORED, ...DEAD, ...CONSENT }, "spent-in-storage"],
-  ["the same, reject", { ...STORED, ...EAGER, policy: "reject" }, "spent-in-storage"],
+  ["the storage has a newer pair, eager", { ...STORED, ...EAGER }, "spent-in-log"],
+  ["the same, takeover", { ...STORED, ...NO_QUORUM, ...CONSENT }, "spent-in-log"],
+  ["the same, takeover under a lock", { ...STORED, ...RESEND, ...CONSENT }, "spent-in-log"],
+  ["the same, takeover of a dead grant", { ...STORED, ...DEAD, ...CONSENT }, "spent-in-log"],
+  ["the same, reject", { ...STORED, ...EAGER, policy: "reject" }, "spent-in-log"],
   [
     "the same, in a grace window without a quorum",
     { ...STORED, ...RESEND, quorum: "unreachable", isInWindow: true },
-    "spent-in-storage",
+    "spent-in-log",
   ],
   ["the same, before a try for a quorum", { ...STORED, ...EAGER, quorum: "unasked" }, "ask-quorum"],
   ["the same, multi-use", { ...STORED, ...MULTI_USE }, "send"],
