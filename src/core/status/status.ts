@@ -95,6 +95,8 @@ export interface StageView {
   readonly trouble: StageCause
   /** Since when this member has seen the current refresh lock, in ms since 1970. */
   readonly lockSinceMs: number
+  /** The same by the time as it was then, which no later jump of the clock changes. */
+  readonly lockSeenAtMs?: number | undefined
   /** No attempt is made before this time, in ms since 1970. Null if nothing delays the next one. */
   readonly heldUntilMs: number | null
   /** True if the planner has named a failure as what delays the next attempt, during this wait. */
@@ -487,9 +489,9 @@ function stageDuringLock(view: StageView, holder: MemberId, endsMs: number): Der
 
 /** A member that has just started, as for `quorate status`, knows the lock's age from the log. */
 function wasOverdueAtFirstSight(view: StageView, endsMs: number): boolean {
-  const { caughtUp, lockSinceMs, state } = view
+  const { caughtUp, lockSinceMs, lockSeenAtMs = lockSinceMs, state } = view
   const sinceMs = Math.max(state.askedAtMs ?? Infinity, endsMs)
-  return caughtUp && sinceMs + OVERDUE_LOCK_MS <= lockSinceMs
+  return caughtUp && sinceMs + OVERDUE_LOCK_MS <= Math.min(lockSeenAtMs, lockSinceMs)
 }
 
 /**
