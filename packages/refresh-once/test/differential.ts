@@ -90,9 +90,9 @@ async function servers(): Promise<(caller: Caller, given: Case) => Promise<objec
     response.setHeader("access-control-allow-headers", "*, authorization")
     if (request.method === "OPTIONS") return void response.end()
     // `refreshOnce` knows the length of a stream, and a multipart boundary is random. Chromium's
-    // workers send no client hints, and no script can set them.
+    // workers send no client hints, and no script can set them. The sender closes its connection.
     const headers = Object.entries(request.headers).filter(
-      ([name]) => !/^content-length|^transfer|^sec-ch-ua/.test(name),
+      ([name]) => !/^connection|^content-length|^transfer|^sec-ch-ua/.test(name),
     )
     const seen = JSON.stringify([
       request.method,

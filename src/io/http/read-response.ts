@@ -79,7 +79,9 @@ export function readResponse(
 function responseOf(message: IncomingMessage, body: Buffer, error: Error | null): ReceivedResponse {
   const { statusCode: status = 0, statusMessage: statusText = "" } = message
   const headers = headersOf(message).map(([name, value]) => [name.toLowerCase(), value] as const)
-  const plain = headers.filter(([name]) => name !== "content-encoding")
+  const plain = headers.filter(
+    ([name, value]) => name !== "content-encoding" || value === "identity",
+  )
   const isInDoubt = error !== null || plain.length < headers.length
   const isJson = isInDoubt && body.length < JSON_BYTES_MAX && isJsonObject(parseJson(String(body)))
   return {
