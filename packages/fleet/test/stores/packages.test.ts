@@ -56,7 +56,7 @@ test.each(["#", "/", "?"])(
 
 test("a store's URL may have an @ in the path of a file", () => {
   expect(() => redisFleetStore("redis://127.0.0.1:1/0?cacert=/nowhere@all/ca.pem")).toThrow(
-    "nowhere",
+    "can't read the file that `cacert`",
   )
   expect(() => redisFleetStore("unix:///run/a@b/redis.sock")).not.toThrow()
 })
