@@ -1,4 +1,4 @@
-/** Prepares the Node that goes into the executable. `npm install` has put it into `node_modules`. */
+/** Prepares the Node that goes into the executable. `npm install` puts it into `node_modules`. */
 
 import { execFileSync } from "node:child_process"
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"

@@ -1,4 +1,4 @@
-// `release` writes a refresh token into a dotenv or shell file so that its real readers get it whole.
+// `release` writes a refresh token into a dotenv or shell file so that its readers get it whole.
 
 import { execFileSync } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"

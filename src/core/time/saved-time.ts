@@ -1,4 +1,4 @@
-/** What a member keeps of the time, as JSON in the blob `clock`, and how a process starts from it. */
+/** What a member keeps of the time, as JSON in the blob `clock`, and how a process resumes it. */
 
 import { TIME_MS_MAX } from "../oauth/answers/headers.ts"
 import { readDisagreement } from "./disagreement.ts"

@@ -1,4 +1,4 @@
-/** Before 2.7.13, Deno's `node:http` can't use a socket that it is given, so `directFetch` hangs. */
+/** Before 2.7.13, Deno's `node:http` can't use a given socket, so `directFetch` hangs. */
 
 import type { Fetch } from "../shared/types.ts"
 

@@ -1,5 +1,5 @@
 /**
- * Decides whether a stored log proves that a refresh token is outdated. A device can read the log of
+ * Decides whether a stored log proves that a token is outdated. A device can read the log of
  * a storage witness, or its own last entries, long before a quorum lets it apply them.
  */
 
