@@ -1,5 +1,5 @@
 // A device has read in the storage, or in its own log, that its token was used, and can't apply
-// that. No consent lets it send the token.
+// that. No consent lets it, or a peer that asks it, send the token.
 // @module-tag long
 
 import { describe, expect, test } from "vitest"
@@ -189,5 +189,45 @@ describe("a follower that has written a newer pair, and lost the quorum before i
     await cluster.until("all have that pair", () => cluster.all("1.2"), 2 * MINUTE_MS)
     cluster.demand(at)
     await cluster.until("all have a new token", () => cluster.all("1.3"), 2 * MINUTE_MS)
+  })
+})
+
+describe("a device without the entry, beside a follower that has written it", () => {
+  /** Of five members, two are no quorum. */
+  async function leftTogether(options = {}): Promise<{ cluster: Scenario; at: number }> {
+    const cluster = await Scenario.loggedIn({ ...options, members: 5, real: false })
+    await cluster.runFor(MINUTE_MS)
+    const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
+    const [follower, at] = [(leader + 1) % 5, (leader + 2) % 5]
+    cluster.member(at).crash()
+    cluster.demand(leader)
+    await cluster.until("it has the entry", () => cluster.state(follower).pair?.generation === 2)
+    for (const other of cluster.members) if (other.at !== follower && other.at !== at) other.crash()
+    await cluster.runFor(2 * HOUR_MS)
+    expect(cluster.at(follower).token()?.generation).toBe(1)
+    cluster.member(at).start()
+    await cluster.runFor(30_000)
+    return { cluster, at }
+  }
+
+  test("sends no used token in a takeover", async () => {
+    const { at, cluster } = await leftTogether()
+
+    await cluster.finish(cluster.at(at).takeOver(false))
+    await cluster.runFor(MINUTE_MS)
+
+    expect(cluster.world.server.counts.posts).toBe(1)
+    expect(cluster.at(at).token()?.generation).toBe(2)
+  })
+
+  test("continues from the follower's pair with `eager`", async () => {
+    const { at, cluster } = await leftTogether(EAGER)
+
+    cluster.demand(at)
+    await cluster.runFor(MINUTE_MS)
+
+    expect(cluster.world.server.counts).toMatchObject({ posts: 2, sentTwice: 0 })
+    for (const member of cluster.members) member.start()
+    await cluster.until("all have its pair", () => cluster.all("1.3"), 2 * MINUTE_MS)
   })
 })

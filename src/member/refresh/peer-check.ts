@@ -11,12 +11,14 @@
 import type { Clock } from "../../core/ports/clock.ts"
 import type { WireMessage, Transport } from "../../core/ports/transport.ts"
 import type { SendState } from "../../core/refresh/planner/may-send.ts"
+import { answerFromLog } from "../../core/refresh/planner/pair-in-use.ts"
 import { isFullMember, wasRemoved } from "../../core/refresh/state/members.ts"
 import { REQUEST_LIFE_MS } from "../../core/refresh/timings.ts"
 import { isSameVersion, type MemberId, type TokenVersion } from "../../core/refresh/types.ts"
 import type { NetworkStart } from "../network-start.ts"
 import type { Peers } from "../raft/peers.ts"
 import type { RaftRunner } from "../raft/runner.ts"
+import type { LogViews } from "../raft/views.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { MemberStore } from "../store.ts"
 
@@ -29,6 +31,7 @@ export interface PeerCheckOptions {
   readonly stateMachine: StateMachine
   readonly storage: MemberStore
   readonly transport: Transport
+  readonly views: LogViews
   /** See `OfflineSender.isSending`. */
   readonly isSending: (pair: TokenVersion) => boolean
   /** See `OfflineSender.plansToSend`. */
@@ -163,7 +166,10 @@ export class PeerCheck {
     const { clock, stateMachine } = this.#options
     if (message.type === "position" && message.surveyId !== 0)
       this.#answered(from, message.surveyId)
-    if (message.type === "ask") this.#reportOpenRequest(from, message)
+    if (message.type === "ask") {
+      this.#reportOpenRequest(from, message)
+      this.#showUnapplied(from, message)
+    }
     if (message.type === "sending") this.#peerIsSending(from, message)
     if (message.type !== "show" || !isFullMember(stateMachine.state, from)) return
     if (!stateMachine.verifies(message.result)) return
@@ -215,6 +221,15 @@ export class PeerCheck {
     if (peers.isUpdated(to) && (isSending(pair) || this.#goesBefore(to, pair)))
       transport.send(to, { type: "sending", ...pair })
     else this.#askedFor.set(to, pair)
+  }
+
+  /** The planner responds with the pairs that it knows. It knows no entry that isn't applied. */
+  #showUnapplied(to: MemberId, asked: TokenVersion): void {
+    const { transport, views } = this.#options
+    const written = views.writtenState
+    if (written === null || written.pair?.lineage === views.applied.pair?.lineage) return
+    const answer = answerFromLog(written, asked)
+    if (answer !== null) transport.send(to, answer)
   }
 
   /**

@@ -24,6 +24,7 @@ function memberOf(self: string, peer: string, isUpdated = true) {
     stateMachine: { state: { ...state(LOGIN), members: [member(self), member(peer)] } },
     storage: { readBlob: () => null },
     transport: { send: (_: string, message: WireMessage) => outbox.push(message) },
+    views: { writtenState: null },
     isSending: () => false,
     plansToSend: () => isPlanned,
   }

@@ -67,16 +67,25 @@ export class PairInUse {
    * a newer pair, even one that callers don't get yet. Returns null if this member has none.
    */
   answerTo(state: ClusterState, asked: TokenVersion, chain: UncommittedPairs): PeerMessage | null {
-    const { pair, proof } = state
-    const currentPair: ResultEntry | null =
-      pair === null || proof === null ? null : { type: "result", pair, ...proof }
-    const result = this.#inUse ?? chain.successorsOf(pair).at(-1) ?? currentPair
-    const newer = result?.pair.epoch === asked.epoch && result.pair.generation > asked.generation
-    return newer ? { type: "show", result } : null
+    const result = this.#inUse ?? chain.successorsOf(state.pair).at(-1)
+    return result === undefined ? answerFromLog(state, asked) : showIfNewer(result, asked)
   }
 }
 
+/** Returns the response that shows a log's pair. Null if that pair isn't newer than `asked`. */
+export function answerFromLog(
+  { pair, proof }: ClusterState,
+  asked: TokenVersion,
+): PeerMessage | null {
+  if (pair === null || proof === null) return null
+  return showIfNewer({ type: "result", pair, ...proof }, asked)
+}
+
+function showIfNewer(result: ResultEntry, asked: TokenVersion): PeerMessage | null {
+  return isNewerPair(result.pair, asked) ? { type: "show", result } : null
+}
+
 /** True if `pair` belongs to the same login as `than` and is newer. */
-function isNewerPair(pair: TokenPair, than: TokenPair | null): boolean {
+function isNewerPair(pair: TokenPair, than: TokenVersion | null): boolean {
   return than !== null && pair.epoch === than.epoch && pair.generation > than.generation
 }
