@@ -8,7 +8,7 @@ import { quote } from "./errors.ts"
 /** The scheme, the user part as URL parsers find it, and the rest. */
 const PARTS = /^([^/?]*\/\/)?([^/?]*@)?(.*)$/s
 /** An unescaped `/` or `?` in a password makes it look like a port that isn't a number. */
-const CUT_PASSWORD = /^([^/?]*\/\/)[^/?@[]*:(?!\d*(?:[/?#]|$))[^/?]*[/?].*@/s
+const CUT_PASSWORD = /^([^/?]*\/\/)[^/?[]*:(?!\d*(?:[/?#]|$))[^/?]*[/?].*@/s
 
 /**
  * Replaces the query with `?...` and the user part with `...@`. Every URL that a user gave passes
@@ -32,7 +32,7 @@ export function shownIfUrl(value: string): string {
 
 /** True if the text has a URL of which {@link shownUrl} has hidden a part. */
 export function hasHiddenPart(text: string): boolean {
-  return /\?\.\.\.|\/\/\.\.\.@/.test(text)
+  return /(?:\?|\/\/)\.\.\./.test(text)
 }
 
 /** @param place completes "copy the whole URL from". */

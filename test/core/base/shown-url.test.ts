@@ -12,12 +12,15 @@ test.for([
   ["https://me:sec#ret@host.example", "https://...@host.example"],
   ["https://me:sec/ret@host.example/path", "https://..."],
   ["https://me:se@c/ret@host.example/path", "https://..."],
+  ["https://me@corp.example:sec/ret@host.example/path", "https://..."],
+  ["https://secret@host.example:8443/@scope", "https://...@host.example:8443/@scope"],
   ["https://me:sec?ret@host.example/path", "https://..."],
   ["me:secret@host.example/path?secret", "...@host.example/path?..."],
 ] as const)("%s is shown as %s", ([url, shown]) => {
   expect(shownUrl(url)).toBe(shown)
   expect(shownUrl(shown)).toBe(shown)
   expect(hasHiddenPart(url)).toBe(false)
+  expect(hasHiddenPart(shown)).toBe(true)
 })
 
 test.for(["https://host.example:8443/@scope/server", "http://[::1]/mcp", "urn:example:api"])(
