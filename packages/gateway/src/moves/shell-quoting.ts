@@ -16,11 +16,11 @@ const SUITS: Readonly<Record<string, (value: string) => boolean>> = {
   '"': (value) => !/["$`\\\r\n]/.test(value),
 }
 
-const SHELL_NAME = /^\.env\b|\.(?:env|ps1|sh)$/i
+const SHELL_NAME = /^\.env\b|\.(?:env|psm?1|sh)$/i
 /** The readers of these formats keep quotes, or have other rules for them. */
 const OTHER_NAME = /\.(?:bat|cfg|cmd|ini|properties|py|toml|ya?ml)$/i
 const ASSIGNMENT =
-  /^(\uFEFF?[ \t]*(?:(?:export|readonly|declare -x)[ \t]+|\$(?:env:)?)?[\w.-]+([ \t]*=[ \t]*))(["']?)(\S+?)\3(?=\s|$|(?<=["']);)/gm
+  /^(\uFEFF?[ \t]*(?:(?:export|readonly|local|declare|typeset)(?:[ \t]+-\w+)*[ \t]+|\$(?:env:)?)?[\w.-]+([ \t]*=[ \t]*))(["']?)(\S+?)\3(?=\s|$|(?<=["'])[;#])/gim
 
 /** Replaces each assignment of the value. Changes nothing in a file of another kind. */
 function replaceAssigned(
