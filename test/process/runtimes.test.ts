@@ -108,6 +108,15 @@ describe.each(RUNTIMES)("%s", (runtime) => {
     expect(await one.run("token")).toMatchObject({ code: 0, stderr: "" })
   })
 
+  test("the gateway starts", async () => {
+    const one = await loggedIn()
+
+    const gateway = one.start("gateway", "--listen", "127.0.0.1:0", "--json")
+
+    const [url] = await gateway.prints(/http:\/\/127\.0\.0\.1:\d+/)
+    expect((await fetch(`${url}/v1/token`)).status).toBe(401)
+  })
+
   test("a program that opens a session prints no warning", () => {
     const program = `import("quorate").then(async ({ openSession }) => {
       const provider = { issuer: "http://127.0.0.1:9", clientId: "a" }

@@ -5,7 +5,6 @@
  */
 
 import { readFileSync } from "node:fs"
-import { stripTypeScriptTypes } from "node:module"
 
 import { isQuorateExecutable } from "#internal/io/machine/child-program"
 
@@ -74,7 +73,8 @@ function withoutTypes(source: string): string {
   const warn: unknown = Reflect.get(process, "emitWarning")
   process.emitWarning = () => undefined
   try {
-    return stripTypeScriptTypes(source)
+    // Bun lacks this function, so importing it by name would stop every gateway there.
+    return process.getBuiltinModule("node:module").stripTypeScriptTypes(source)
   } finally {
     Reflect.set(process, "emitWarning", warn)
   }
