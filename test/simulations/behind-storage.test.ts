@@ -218,6 +218,10 @@ describe("a device without the entry, beside a follower that has written it", ()
 
     expect(cluster.world.server.counts.posts).toBe(1)
     expect(cluster.at(at).token()?.generation).toBe(2)
+    for (const member of cluster.members) member.start()
+    cluster.demand(at)
+    await cluster.until("all have a new token", () => cluster.all("1.3"), 2 * MINUTE_MS)
+    expect(cluster.world.server.counts.sentTwice).toBe(0)
   })
 
   test("continues from the follower's pair with `eager`", async () => {
