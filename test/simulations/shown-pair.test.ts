@@ -43,11 +43,11 @@ async function leftWithShownPair(shownBy: "holder" | "follower", fallback: "proo
 
 type Story = Awaited<ReturnType<typeof leftWithShownPair>>
 
-async function getsToken({ asker, cluster }: Story): Promise<void> {
+async function stageAfterCall({ asker, cluster }: Story): Promise<string> {
   await cluster.runFor(MINUTE_MS)
   cluster.demand(asker)
-  const isReady = (): boolean => cluster.status(asker).stage === "ready"
-  await cluster.until("the asker has a token", isReady, 2 * MINUTE_MS)
+  await cluster.runFor(MINUTE_MS)
+  return cluster.status(asker).stage
 }
 
 describe.each(["holder", "follower"] as const)(
@@ -72,18 +72,18 @@ describe.each(["holder", "follower"] as const)(
 
       remedy(story)
 
-      await getsToken(story)
+      expect(await stageAfterCall(story)).toBe("ready")
     })
 
     test("after an eager refresh of that pair, the login works again when the holder returns", async () => {
       const story = await leftWithShownPair(shownBy, "eager")
-      const { asker, cluster, holder, other } = story
+      const { cluster, holder, other } = story
       cluster.demand(other)
-      await cluster.until("the token is rejected", () => cluster.status(asker).stage === "relogin")
+      expect(await stageAfterCall(story)).toBe("relogin")
 
       cluster.member(holder).start()
 
-      await getsToken(story)
+      expect(await stageAfterCall(story)).toBe("ready")
     })
   },
 )
