@@ -50,6 +50,15 @@ async function stageAfterCall({ asker, cluster }: Story): Promise<string> {
   return cluster.status(asker).stage
 }
 
+async function expectAgreementOnceAllReturn({ asker, cluster }: Story): Promise<void> {
+  for (const member of cluster.members) if (member.coordinator === null) member.start()
+  await cluster.runFor(5 * MINUTE_MS)
+  await cluster.refresh(asker)
+  await cluster.runFor(MINUTE_MS)
+  expect(cluster.stages()).toEqual(Array(5).fill("ready"))
+  expect(new Set(cluster.heads()).size).toBe(1)
+}
+
 describe.each(["holder", "follower"] as const)(
   "at an idempotent server, from the %s",
   (shownBy) => {
@@ -73,6 +82,7 @@ describe.each(["holder", "follower"] as const)(
       remedy(story)
 
       expect(await stageAfterCall(story)).toBe("ready")
+      await expectAgreementOnceAllReturn(story)
     })
 
     test("after an eager refresh of that pair, the login works again when the holder returns", async () => {
@@ -84,6 +94,7 @@ describe.each(["holder", "follower"] as const)(
       cluster.member(holder).start()
 
       expect(await stageAfterCall(story)).toBe("ready")
+      await expectAgreementOnceAllReturn(story)
     })
   },
 )
