@@ -51,12 +51,12 @@ async function stageAfterCall({ asker, cluster }: Story): Promise<string> {
 }
 
 async function expectAgreementOnceAllReturn({ asker, cluster }: Story): Promise<void> {
-  for (const member of cluster.members) if (member.coordinator === null) member.start()
-  await cluster.runFor(5 * MINUTE_MS)
-  await cluster.refresh(asker)
+  for (const member of cluster.members) member.start()
   await cluster.runFor(MINUTE_MS)
   expect(cluster.stages()).toEqual(Array(5).fill("ready"))
-  expect(new Set(cluster.heads()).size).toBe(1)
+  // Versions aren't enough: two members may have refreshed the same generation.
+  expect(new Set(cluster.running.map((one) => one.token()?.accessToken)).size).toBe(1)
+  await cluster.refresh(asker)
 }
 
 describe.each(["holder", "follower"] as const)(
