@@ -38,7 +38,7 @@ export function providerMismatch(
   return usageError(
     "PROVIDER_MISMATCH",
     `${what} was set up with another ${differingIdentity(known, wanted) ?? "provider"}: it has ${saved.join(", ")}`,
-    "to move to the new one, name exactly these, with any query that `?...` hides, in the option `provider.replaces` of `openSession`. Otherwise use the same ones, or another `profile`",
+    "to move to the new one, name exactly these, with any query that `?...` hides, in the option `provider.replaces` of `openSession`, or use another `profile`. To start afresh, which discards the login on this device, delete the profile's folder; a device that has others should call `leave()` first",
   )
 }
 

@@ -11,7 +11,7 @@
 import { isDeepStrictEqual } from "node:util"
 
 import { awaitLazyImport } from "../../core/base/late.ts"
-import { isQuorateError, tryOrNull } from "../../core/base/errors.ts"
+import { isQuorateError, tryOrNull, withErrorMessage } from "../../core/base/errors.ts"
 import { inferredServerSettings } from "../../core/oauth/servers/taken-facts.ts"
 import { inKnownSpelling, isSameClient, type KnownProvider } from "../../core/oauth/provider.ts"
 import { isCommandProcess } from "../../io/http/proxy.ts"
@@ -55,7 +55,8 @@ import {
   readRecord,
 } from "../profile/settings.ts"
 import { earlierVersions, secretAge } from "../profile/app-versions.ts"
-import { assertKnownClient } from "../profile/known-client.ts"
+import { conflictingClient } from "../profile/known-client.ts"
+import { providerMismatch } from "../login/provider.ts"
 import { effectiveReplayPolicy } from "../login/replay-policy.ts"
 import { assembleSession, type StandbyStoreFactory } from "../assemble.ts"
 import { StandbyFiles } from "../standby/files.ts"
@@ -134,7 +135,8 @@ async function open(
   const keyOf = async (create: boolean): Promise<AtRestCipher> =>
     (key ??= create ? await openOrCreateKey(directory, about) : await openKey(directory, about))
   const joining = { directory, options, keyOf, isShortLived, patienceMs, refreshes, log }
-  const election = newElection(joining)
+  let isOpening = true
+  const election = newElection(joining, () => isOpening)
   const { coordinator: shared } = election
   log?.info("opening a profile", { quorate: packageVersion(), node: process.version })
   logEvents(shared, log)
@@ -144,6 +146,7 @@ async function open(
   const isEarly = options.waitForMember === false && mayOpenEarly(options, directory, key)
   const start = isEarly ? new DeferredStart(() => takeOrGiveUp(election)) : undefined
   if (!isEarly) await keepAliveDuring(election.take())
+  isOpening = false
   try {
     const sealed = await keepAliveDuring(keyOf(false))
     const record = recordOf(directory, sealed)
@@ -270,7 +273,10 @@ interface Joining extends Omit<PrimaryOptions, "reopen"> {
   readonly refreshes: boolean | null
 }
 
-function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): PrimaryElection {
+function newElection(
+  { patienceMs, refreshes, ...becomingPrimary }: Joining,
+  mayCorrect: () => boolean = () => false,
+): PrimaryElection {
   const { directory, isShortLived, keyOf, log } = becomingPrimary
   // A short command waits for the network anyway when it closes, and `run` reports a start only
   // once it listens. In an application, only the first member runs ahead of its network, so that a
@@ -288,7 +294,10 @@ function newElection({ patienceMs, refreshes, ...becomingPrimary }: Joining): Pr
         const primary = await loadPrimary(refreshes, directory, keyOf)
         const servesBeforeNetwork = mayRunAhead
         mayRunAhead = false
-        return await primary({ ...becomingPrimary, reopen, servesBeforeNetwork }, lock)
+        return await primary(
+          { ...becomingPrimary, reopen, servesBeforeNetwork, mayCorrect: mayCorrect() },
+          lock,
+        )
       } catch (error) {
         lock.close()
         throw error
@@ -361,8 +370,14 @@ async function applicationOf(
   const { parseSessionOptions } = await awaitLazyImport(import("../../io/wire/options/session.ts"))
   const { provider } = parseSessionOptions({ profile: ".", provider: options.provider })
   if (provider === null) return undefined
-  await assertKnownClient(provider, record, directory, key)
-  return inKnownSpelling(provider, [record.provider, ...(record.applications ?? [])])
+  const other = await conflictingClient(provider, record, directory, key)
+  if (other === null)
+    return inKnownSpelling(provider, [record.provider, ...(record.applications ?? [])])
+  const error = providerMismatch(directory.path, other, provider.settings)
+  const { isUntouched } = await awaitLazyImport(import("../profile/found-again.ts"))
+  if (!isUntouched(directory)) throw error
+  const hint = `the profile has no login yet, so it takes the new settings once its other sessions are closed. Or, ${error.hint ?? ""}`
+  throw withErrorMessage(error, error.message, hint)
 }
 
 /** See `FeedParts.canRecoverFrom`. */

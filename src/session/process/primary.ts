@@ -5,6 +5,7 @@
  * IPC clients need neither.
  */
 
+import { awaitLazyImport } from "../../core/base/late.ts"
 import { isElectron } from "../../io/machine/child-program.ts"
 import { systemClock } from "../../io/machine/clock.ts"
 import { serveProfile } from "../../io/machine/ipc/primary-socket.ts"
@@ -18,14 +19,19 @@ import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { Log } from "../../core/ports/log.ts"
 import type { HeldLock, MachineLock } from "../../core/ports/machine-lock.ts"
 import type { Storage } from "../../core/ports/storage.ts"
-import { sqliteStorage } from "../../io/storage/sqlite.ts"
-import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
+import { type SqliteStorage, sqliteStorage } from "../../io/storage/sqlite.ts"
+import {
+  parseSessionOptions,
+  type SessionOptions,
+  type SessionSettings,
+} from "../../io/wire/options/session.ts"
 import { PrimaryTickets } from "../invite/primary-tickets.ts"
 import { updateTokenCache, updateTokenCacheSoon } from "../profile/cached-token.ts"
 import { usesWorkerFallback } from "../../member/refresh-worker/start-process.ts"
 import { openProfile, type Profile, wantedSettings } from "../profile/profile.ts"
 import { readRecord } from "../profile/settings.ts"
-import { assertKnownClient } from "../profile/known-client.ts"
+import { conflictingClient } from "../profile/known-client.ts"
+import { providerMismatch } from "../login/provider.ts"
 import { buildMember, loadWitnessStorage } from "./build-member.ts"
 import { yieldToEventLoop } from "./load-in-steps.ts"
 import type { PrimaryMember } from "./primary-election.ts"
@@ -55,6 +61,11 @@ export interface PrimaryOptions {
   readonly isShortLived: boolean
   /** See `ClusterCoordinatorOptions`. */
   readonly servesBeforeNetwork?: boolean | undefined
+  /**
+   * True while `openSession` runs. A session that becomes the primary process later must not put
+   * back a provider that another one has corrected.
+   */
+  readonly mayCorrect?: boolean | undefined
   /** Present if this process is a committer. */
   readonly committer?: CommitterRole | undefined
   readonly log: Log | null
@@ -73,6 +84,7 @@ export async function hostProfile(
     isShortLived,
     keyOf,
     log,
+    mayCorrect,
     options,
     reopen,
     servesBeforeNetwork,
@@ -88,9 +100,7 @@ export async function hostProfile(
     const sealed = await keyOf(settings.provider !== null)
     const storage = sqliteStorage(directory.stateDb)
     try {
-      const record = readRecord(storage, sealed)
-      if (record !== null && settings.provider !== null)
-        await assertKnownClient(settings.provider, record, directory, sealed)
+      await acceptProvider({ directory, log, mayCorrect }, storage, sealed, settings)
       const profile = openProfile(directory, storage, sealed, {
         ...wantedSettings(settings),
         isApplication: true,
@@ -124,6 +134,30 @@ export async function hostProfile(
     lock.close()
     throw error
   }
+}
+
+/**
+ * A profile that has nothing to lose takes another provider than the one that it was set up with.
+ *
+ * @throws QuorateError `PROVIDER_MISMATCH` for any other profile.
+ */
+async function acceptProvider(
+  { directory, log, mayCorrect }: Pick<PrimaryOptions, "directory" | "log" | "mayCorrect">,
+  storage: SqliteStorage,
+  sealed: AtRestCipher,
+  settings: SessionSettings,
+): Promise<void> {
+  const { cluster, provider } = settings
+  const record = readRecord(storage, sealed)
+  if (record === null || provider === null) return
+  const other = await conflictingClient(provider, record, directory, sealed)
+  if (other === null) return
+  const { foundAgain, isUntouched } = await awaitLazyImport(import("../profile/found-again.ts"))
+  // A members file fixes the cluster, which therefore can't be founded again.
+  if (mayCorrect !== true || cluster.members !== null || !isUntouched(directory))
+    throw providerMismatch(directory.path, other, provider.settings)
+  foundAgain(directory, storage, sealed, settings)
+  log?.info("set the profile up again for another provider, because it never had a login")
 }
 
 async function serve(

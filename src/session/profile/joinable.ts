@@ -48,6 +48,7 @@ export function isUntouched({ membersFile, stateDb }: ProfileDirectory): boolean
 
 function isHarmless(entry: LogEntry | null): boolean {
   if (entry?.type === "admit") return isStorageWitness(entry.member.id)
+  if (entry?.type === "remove") return isStorageWitness(entry.member)
   return entry !== null && HARMLESS.includes(entry.type)
 }
 

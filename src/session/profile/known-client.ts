@@ -7,29 +7,26 @@ import { type KnownProvider, relationTo } from "../../core/oauth/provider.ts"
 import type { ClientIdentity } from "../../core/oauth/types.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import { providerMismatch } from "../login/provider.ts"
 import type { ProfileRecord } from "./settings.ts"
 
 /**
  * Accepts every version of the application that has used the profile or its cluster, a version that
  * replaces one of them, and one that they replace.
  *
- * @throws QuorateError `PROVIDER_MISMATCH` naming the setting that differs.
+ * @returns null if it is accepted, otherwise the profile's newest client.
  */
-export async function assertKnownClient(
+export async function conflictingClient(
   wanted: KnownProvider,
   { applications = [], provider }: ProfileRecord,
   directory: ProfileDirectory,
   key: AtRestCipher,
-): Promise<void> {
+): Promise<ClientIdentity | null> {
   const fits = (client: ClientIdentity): boolean => relationTo(wanted, client) !== "unknown"
   const given = provider === null ? applications : [provider, ...applications]
   const ofProfile = given.flatMap(({ replaces = [], settings }) => [...replaces, settings])
-  if (ofProfile.some(fits)) return
+  if (ofProfile.some(fits)) return null
   // Without a quorum the member hasn't applied its log yet, so read the disk.
   const { savedClients } = await awaitLazyImport(import("./inspect.ts"))
   const all = [...ofProfile, ...savedClients(directory, key)]
-  const newest = all.at(-1)
-  if (newest !== undefined && !all.some(fits))
-    throw providerMismatch(directory.path, newest, wanted.settings)
+  return all.some(fits) ? null : (all.at(-1) ?? null)
 }

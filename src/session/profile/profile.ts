@@ -46,7 +46,7 @@ export interface WantedSettings {
   /** Null if the options name none. The profile then keeps its own addresses. */
   readonly listen: readonly string[] | null
   readonly provider: ProfileRecord["provider"]
-  /** True if that is the provider of an application, and `assertKnownClient` has accepted it. */
+  /** True if that is the provider of an application, and `conflictingClient` has accepted it. */
   readonly isApplication?: boolean
 }
 
@@ -110,7 +110,7 @@ export function loadOrCreateIdentity(
   return made.identity
 }
 
-function newRecord(wanted: WantedSettings): ProfileRecord {
+export function newRecord(wanted: WantedSettings): ProfileRecord {
   return {
     version: 1,
     clusterId: Buffer.from(nodeCrypto.randomBytes(16)).toString("hex"),

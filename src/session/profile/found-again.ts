@@ -1,0 +1,51 @@
+/**
+ * Founds the cluster of a profile again, as long as it has had neither a login nor a second device.
+ * That is how the library and the CLI correct a mistyped server or client.
+ */
+
+import { usageError } from "../../core/base/errors.ts"
+import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import type { BlobName } from "../../core/ports/storage.ts"
+import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
+import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import type { SqliteStorage } from "../../io/storage/sqlite.ts"
+import type { SessionSettings } from "../../io/wire/options/session.ts"
+import { readNote } from "../../member/storage-witness/note.ts"
+import { onDisk } from "./inspect.ts"
+import { isUntouched } from "./joinable.ts"
+import { newRecord, wantedSettings } from "./profile.ts"
+import { readRecord, sealRecord } from "./settings.ts"
+
+export { isUntouched }
+
+/**
+ * Replaces the store's content in one transaction. The profile keeps its keys and its storage
+ * witness, and also its name and addresses unless `settings` name others. Nothing of the old
+ * provider stays. The caller holds the profile's lock, and opens the profile afterwards.
+ *
+ * @throws QuorateError `ALREADY_INITIALIZED` if something would be lost.
+ */
+export function foundAgain(
+  directory: ProfileDirectory,
+  storage: SqliteStorage,
+  sealed: AtRestCipher,
+  settings: SessionSettings,
+): void {
+  if (!isUntouched(directory))
+    throw usageError("ALREADY_INITIALIZED", `${directory.path} is now in use`)
+  const before = readRecord(storage, sealed)
+  const fresh = newRecord(wantedSettings(settings))
+  const { isListenChosen, listen, name } = before ?? fresh
+  const record = { ...fresh, name: settings.name ?? name, listen, isListenChosen }
+  const blobs = new Map<BlobName, Uint8Array>([["profile", sealRecord(record, sealed)]])
+  // The URL of a witness that the user has removed is still saved.
+  const hasWitness = readNote(storage).mayAdd || onDisk(directory).members.some(isStorageWitness)
+  for (const kept of ["identity", ...(hasWitness ? WITNESS_BLOBS : [])] as const) {
+    const bytes = storage.readBlob(kept)
+    if (bytes !== null) blobs.set(kept, bytes)
+  }
+  storage.startOver(blobs)
+}
+
+/** With these and no note, the new cluster adds a witness of its own in the same storage. */
+const WITNESS_BLOBS = ["witness-url", "witness-keys"] as const
