@@ -121,9 +121,12 @@ export async function withSessionUntilDone<T>(
 
 /** A login that came from an adopted program is renewed with that program. */
 function withProgramLogin(error: unknown, profile: string): unknown {
-  if (!isQuorateError(error) || error.hint !== "call `login()`") return error
-  const hint = programLoginHint(profile)
-  return hint === null ? error : withErrorMessage(error, error.message, hint)
+  if (!isQuorateError(error)) return error
+  const [first, ...others] = error.hint?.split(". ") ?? []
+  const hint = first === "call `login()`" ? programLoginHint(profile) : null
+  return hint === null
+    ? error
+    : withErrorMessage(error, error.message, [hint, ...others].join(". "))
 }
 
 /**

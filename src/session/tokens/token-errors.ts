@@ -8,13 +8,15 @@ import {
   retryableError,
   usageError,
   refusedError,
+  withErrorMessage,
 } from "../../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
-import { needsUser } from "../../core/refresh/causes.ts"
+import { needsUser, parseCause } from "../../core/refresh/causes.ts"
 import { advise, advisesStandbyLogin, quorumProblemOf } from "../../core/status/advice.ts"
 import { describeStage, reasonOf, type StageDescription } from "../../core/status/describe.ts"
 import { type Reason, stageTexts } from "../../core/status/texts.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
+import type { CurrentToken } from "../../core/ports/current-token.ts"
 import type { AttemptEvent, ClusterStatus } from "../types.ts"
 import { withConnectionHint } from "../../io/http/proxy.ts"
 
@@ -98,6 +100,33 @@ export function loginRequired(status: ClusterStatus): QuorateError {
     statusCause: cause ?? undefined,
   })
 }
+
+/**
+ * Some servers issue a refresh token to a client that may not use it. Each login then succeeds, and
+ * ends at its first refresh. An imported login may have been refreshed elsewhere.
+ */
+export function withFirstRefreshHint(
+  error: QuorateError,
+  token: CurrentToken | null,
+): QuorateError {
+  const { code, hint, message, statusCause } = error
+  const isFirst = token?.isOwn === true && token.generation === 1
+  if (!isFirst || statusCause === undefined || needsUser(statusCause)) return error
+  const isRefusal =
+    code === "LOGIN_REQUIRED"
+      ? parseCause(statusCause).type !== "own"
+      : UNEXPLAINED.has(reasonOf("connecting", statusCause))
+  if (!isRefusal) return error
+  const grant = `This was the login's first refresh, so the client may lack the grant type "Refresh token" at the provider.`
+  return withErrorMessage(error, message, `${hint?.replace(/\.?$/, ".") ?? ""} ${grant}`.trim())
+}
+
+/** The refusals whose own hint doesn't name the grant type. */
+const UNEXPLAINED: ReadonlySet<Reason> = new Set([
+  "client_refused",
+  "request_refused",
+  "unclear_refusal",
+])
 
 const TAKEOVER_HINT = "If the login was not used after its files were copied, call `takeOver()`."
 const ADDRESS_HINT =
