@@ -1,6 +1,6 @@
 import { beforeEach, expect, test, vi } from "vitest"
 
-import { stepText } from "../src/commands/login/login.ts"
+import { stepText } from "../src/commands/login/steps.ts"
 
 beforeEach(() => {
   for (const name of ["BROWSER", "SSH_TTY"]) vi.stubEnv(name, undefined)
@@ -22,3 +22,13 @@ test.each([
     expect(second).toBe(`then log in there at ${url}`)
   },
 )
+
+test.each([
+  [1_800_000, "waiting for 5 min"],
+  [90_500, "waiting for 1 min 30 s"],
+])("a code that lives %i ms is announced with %j", (lifeMs, text) => {
+  vi.spyOn(Date, "now").mockReturnValueOnce(0)
+  const code = { userCode: "u", url: "https://login.example/device", completeUrl: null }
+
+  expect(stepText({ type: "code", ...code, expiresAt: lifeMs }).at(-1)).toBe(text)
+})

@@ -34,16 +34,30 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   'way: "device"': "`quorate login --device`",
   dpop: "--dpop",
   targets: "--target",
-  tokenEndpoint: "--token-endpoint",
-  clientId: "--client-id",
-  clientSecret: "--client-secret-file",
-  clientAuthentication: "--client-authentication",
+  redirectUri: "`quorate login --redirect-uri URI`",
+  issuer: "`quorate up --issuer URL`",
+  scope: "`quorate up --scope SCOPES`",
+  clientId: "`quorate up --client-id ID`",
+  clientSecret: "`quorate up --client-secret-file FILE`",
+  clientAuthentication:
+    "`quorate init --issuer URL --client-id ID --client-secret-file FILE --client-authentication METHOD`",
+  provider: "`quorate up --issuer URL --client-id ID`",
+  tokenEndpoint: "`quorate init --issuer URL --client-id ID --token-endpoint URL`",
+  authorizationEndpoint: "--authorization-endpoint",
 }
 
-/** Returns a hint of the library in the words of the command. */
-export function rewriteHintForCli(hint: string): string {
+/**
+ * Returns a hint of the library in the words of the command.
+ *
+ * @param own replacements that take precedence, where other commands change the settings.
+ */
+export function rewriteHintForCli(
+  hint: string,
+  own: Readonly<Record<string, string>> = {},
+): string {
+  const words = { ...CLI_HINT_REPLACEMENTS, ...own }
   return hint
-    .replaceAll(/`([^`]+)`/g, (whole, name: string) => CLI_HINT_REPLACEMENTS[name] ?? whole)
+    .replaceAll(/`([^`]+)`/g, (whole, name: string) => words[name] ?? whole)
     .replaceAll(
       /\b(c|C)all `quorate /g,
       (_, c: string) => `${c === "c" ? "run" : "Run"} \`quorate `,

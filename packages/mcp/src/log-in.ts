@@ -16,7 +16,6 @@ import { finishJoin } from "./finish-join.ts"
 import {
   type ChosenClient,
   earlierClient,
-  USER_LOGIN_TIMEOUT_MS,
   type LoginNeeds,
   newClient,
   reuseOrReplaceClient,
@@ -100,7 +99,6 @@ export async function logInStandby(
     parameters,
     progress,
     signal,
-    timeoutMs: USER_LOGIN_TIMEOUT_MS,
   }
   const session = await openSession({ profile })
   try {
@@ -246,7 +244,6 @@ async function logInAs(
       parameters: { ...(account !== null && accountPrompt(server, scopes)), ...parameters },
       progress,
       signal,
-      timeoutMs: USER_LOGIN_TIMEOUT_MS,
     })
   } catch (error) {
     if (!isShort) throw error

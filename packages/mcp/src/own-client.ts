@@ -10,10 +10,8 @@ import { hostName } from "#internal/io/machine/system-names"
 import type { FoundLogin } from "./find-login.ts"
 import type { RemoteLoginOptions } from "./log-in.ts"
 import type { OwnClient, LoginFolder } from "./login-folder.ts"
+import { LOGIN_TIMEOUT_MS } from "#internal/session/login/time-limit"
 import { redirectUris } from "./redirect-ports.ts"
-
-/** How long the user has for a login, in ms. */
-export const USER_LOGIN_TIMEOUT_MS = 300_000
 
 /** The client for a login, and the profile that has it. */
 export interface ChosenClient extends OwnClient {
@@ -40,9 +38,7 @@ export function earlierClient({ found, options, folder, scopes }: LoginNeeds): C
   if (own !== undefined) return client
   // A server may grant a client only the scopes that it was registered with.
   const isEnough = scopes.every((scope) => known.scopes.includes(scope))
-  return isEnough && (endsAtMs === null || endsAtMs > Date.now() + USER_LOGIN_TIMEOUT_MS)
-    ? client
-    : null
+  return isEnough && (endsAtMs === null || endsAtMs > Date.now() + LOGIN_TIMEOUT_MS) ? client : null
 }
 
 /**

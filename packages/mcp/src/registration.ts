@@ -16,9 +16,12 @@ import {
 import { isQuorateError, refusedError } from "#base/errors"
 import { isLoopback } from "#oauth/loopback"
 import type { ClientAuthentication } from "#oauth/types"
-import { loginStep } from "#internal/io/oauth/login/login"
+import { type FailingStep, runStep } from "#internal/io/oauth/login/errors"
 import { sendSmallRequest } from "#http/small-request"
 import { isEndpointAllowedForIssuer } from "#http/target"
+
+const OWN_CLIENT_HINT =
+  "Register a client with the provider, and pass its client ID with `clientId`."
 
 interface Registration {
   /** The client's name on the server's login page. */
@@ -55,25 +58,31 @@ export async function registerClient(
   const { registration_endpoint: endpoint } = server
   if (endpoint === undefined || !isEndpointAllowedForIssuer(server.issuer, endpoint)) {
     const message = "the server doesn't allow clients to register themselves"
-    throw refusedError(
-      "LOGIN_FAILED",
-      message,
-      "Register a client with the provider, and pass its client ID.",
-    )
+    throw refusedError("LOGIN_FAILED", message, OWN_CLIENT_HINT)
   }
   const { token_endpoint_auth_methods_supported: knownMethods = METHODS } = server
   const method = METHODS.find((option) => knownMethods.includes(option)) ?? "none"
+  const grants = ["authorization_code", "refresh_token", ...(isDevice ? [DEVICE] : [])]
   const requested = {
     client_name: name,
     application_type: "native",
     redirect_uris: [...redirectUris],
-    grant_types: ["authorization_code", "refresh_token", ...(isDevice ? [DEVICE] : [])],
+    grant_types: grants,
     response_types: ["code"],
     token_endpoint_auth_method: method,
     ...metadata,
   }
+  const step: FailingStep = {
+    name: "the registration of a client",
+    asked: `a native client with the grant types ${grants.join(", ")}`,
+    issuer: server.issuer,
+    endpoint,
+    // The user's own metadata may contain a software statement, which is an assertion.
+    hasSecrets: Object.keys(metadata ?? {}).length > 0,
+    refusal: () => ({ hint: OWN_CLIENT_HINT }),
+  }
   const register = (more: object): ReturnType<typeof processDynamicClientRegistrationResponse> =>
-    loginStep(signal, async () => {
+    runStep(step, signal, async () => {
       const answer = await dynamicClientRegistrationRequest(
         server,
         { ...requested, ...more },

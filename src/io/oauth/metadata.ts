@@ -54,8 +54,8 @@ export interface ServerMetadata {
 }
 
 /**
- * @throws QuorateError `DISCOVERY_FAILED`, retryable. The message names the issuer and a code. It
- *   quotes nothing from the response.
+ * @throws QuorateError `DISCOVERY_FAILED`, retryable. The message names the issuer and a code. Of
+ *   the response, it quotes only an address that can't be used.
  */
 export async function discover(
   issuer: string,
@@ -123,7 +123,10 @@ const MISSING = /^http_4(?:04|10)$/
 /** Errors of the network, as Node calls them. */
 const UNREACHED = /^(?:E[A-Z]+|EAI_AGAIN|TIMEOUT|PROXY_\w+)$/
 const HINT =
-  "Check the issuer URL and the network; a server without metadata needs `tokenEndpoint`."
+  "Check the network, and correct a wrong issuer URL with `issuer`. For a server without metadata, name its endpoints with `tokenEndpoint` and `authorizationEndpoint`."
+/** A server behind a proxy that terminates TLS may not know that its public address has https. */
+export const INSECURE_METADATA_HINT =
+  "Codes and tokens need https. The server's administrator has to set its public URL, or let it trust its reverse proxy's forwarded headers."
 
 /**
  * True if the server answered but has no metadata. An error of oauth4webapi (`OAUTH_...`) means
@@ -184,18 +187,28 @@ export function checkMetadata(
   const tokenEndpoint =
     endpoints.token ?? endpointsOf(known, issuer).refresh ?? server.token_endpoint
   const { revocation_endpoint: revocation } = server
-  if (tokenEndpoint === undefined || !isEndpointAllowedForIssuer(issuer, tokenEndpoint)) {
-    throw discoveryFailed(issuer, "NO_TOKEN_ENDPOINT", HINT)
-  }
+  if (tokenEndpoint === undefined) throw discoveryFailed(issuer, "NO_TOKEN_ENDPOINT", HINT)
+  if (!isEndpointAllowedForIssuer(issuer, tokenEndpoint))
+    throw insecureTokenEndpoint(issuer, tokenEndpoint)
   const revocable = revocation !== undefined && isEndpointAllowedForIssuer(issuer, revocation)
   const revocationEndpoint = revocable ? revocation : null
   return { issuer, server, tokenEndpoint, revocationEndpoint, known }
 }
 
+function insecureTokenEndpoint(issuer: string, endpoint: string): QuorateError {
+  const message = `the metadata of ${quoteUrl(issuer)} names an insecure token endpoint, ${quoteUrl(String(endpoint))}`
+  return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
+    hint: `${INSECURE_METADATA_HINT} Until then, name the https endpoints with \`tokenEndpoint\` and \`authorizationEndpoint\`.`,
+    statusCause: "NO_TOKEN_ENDPOINT",
+  })
+}
+
 function otherIssuer(issuer: string, own: string): QuorateError {
   const message = `${quoteUrl(issuer)} reports that its issuer is ${quoteUrl(own)}`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-    hint: "If this is the server that you mean, pass that URL as `issuer`.",
+    hint: isEndpointAllowedForIssuer(issuer, own)
+      ? "If this is the server that you mean, pass that URL with `issuer`. If it is an internal address, the server's administrator has to set its public URL."
+      : INSECURE_METADATA_HINT,
     statusCause: "wrong_issuer",
   })
 }

@@ -178,7 +178,7 @@ function secretOrThrow(secret: string | null): string {
   throw usageError(
     "INVALID_OPTIONS",
     "this client authentication method requires a secret",
-    "Pass `clientSecret`, or use a public client.",
+    "Pass it with `clientSecret`, or use a public client.",
   )
 }
 

@@ -16,6 +16,14 @@ import { certainReplayPolicy, type KnownProvider } from "../../core/oauth/provid
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
 import { checkParameters } from "../../io/oauth/login/browser.ts"
 import {
+  askedText,
+  deviceTimeoutHint,
+  internalAddressHint,
+  loginPageErrorHint,
+  refreshTokenHint,
+  sentences,
+} from "../../io/oauth/login/hints.ts"
+import {
   type LoginResponse,
   type LoginServer,
   resolveLoginServer,
@@ -28,13 +36,9 @@ import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
 import type { LoginOptions } from "../types.ts"
 import { raceWithAbort } from "../keep-alive.ts"
-import {
-  type AnswerQueue,
-  usesLoopbackRedirect,
-  loginPageErrorHint,
-  type RedirectInbox,
-} from "./redirect-inbox.ts"
+import { type AnswerQueue, usesLoopbackRedirect, type RedirectInbox } from "./redirect-inbox.ts"
 import { runInteractiveLogin, customResultPageRenderer, chooseLoginFlow } from "./ask-person.ts"
+import { LOGIN_TIMEOUT_MS } from "./time-limit.ts"
 import type { KeepAccessToken } from "../handover-types.ts"
 import type { RequestedAccess } from "./given-tokens.ts"
 
@@ -79,7 +83,6 @@ export interface AttemptDependencies {
   readonly keepAccessToken?: KeepAccessToken | undefined
 }
 
-const TIMEOUT_MS = 300_000
 const REDIRECT = "http://127.0.0.1/callback"
 
 /** Makes the plan, then asks the user, all within the login's time limit. */
@@ -88,13 +91,13 @@ export async function authorize(
   dependencies: AttemptDependencies,
   makePlan: (ended: AbortSignal) => Promise<LoginPlan>,
 ): Promise<CurrentToken> {
-  const { parameters = {}, redirectUri = REDIRECT, signal, timeoutMs = TIMEOUT_MS } = options
+  const { parameters = {}, redirectUri = REDIRECT, signal, timeoutMs = LOGIN_TIMEOUT_MS } = options
   checkParameters(parameters)
   const isLoopback = usesLoopbackRedirect(redirectUri)
   const late = AbortSignal.timeout(Math.min(timeoutMs, TIMER_MS_MAX))
   const ended = signal === undefined ? late : AbortSignal.any([signal, late])
   let redirect: Redirect | null = null
-  let help = "log in again"
+  let asked: LoginServer | null = null
   try {
     const plan = await makePlan(ended)
     const server = withRefreshParameters(plan.server, plan.asks.terms)
@@ -103,13 +106,13 @@ export async function authorize(
         ? await loopbackRedirect({ uri: redirectUri, page: customResultPageRenderer(options) })
         : dependencies.inbox.redirect(redirectUri)
     }
-    help = `log in again; ${loginPageErrorHint(redirect?.uri ?? null, server.scope)}`
-    if (redirect !== null && redirect.uri !== redirectUri) help += ". The port changes each time"
+    asked = server
     return await new LoginAttempt(dependencies, ended, redirect, plan).run(server, options)
   } catch (error) {
     redirect?.close()
     signal?.throwIfAborted()
-    throw late.aborted && !isQuorateError(error) ? loginTimedOut(timeoutMs, help) : error
+    if (!late.aborted || isQuorateError(error)) throw error
+    throw loginTimedOut(timeoutMs, asked, redirect === null ? null : redirectUri)
   }
 }
 
@@ -185,11 +188,12 @@ class LoginAttempt {
 
   async #store(
     { clockOffsetMs, issuedAtMs, text }: LoginResponse,
-    { known, server }: LoginServer,
+    at: LoginServer,
   ): Promise<CurrentToken> {
+    const { known, server } = at
     const { asks, store } = this.#plan
     const parsed = readTokenImport(JSON.parse(text), true)
-    if (!parsed.ok) throw tokensUnusable(parsed.problem, server)
+    if (!parsed.ok) throw tokensUnusable(parsed.problem, at)
     const repeats = server["refresh_concurrency_supported"] === true
     const policy = repeats ? ({ type: "idempotent" } as const) : certainReplayPolicy(known)
     const { expiry, tokens } = parsed.value
@@ -244,21 +248,31 @@ class LoginAttempt {
 
 const isDeclined = (error: unknown): boolean => isQuorateError(error) && error.code === "DECLINED"
 
-function loginTimedOut(timeoutMs: number, hint: string): QuorateError {
+/**
+ * @param at null if the user wasn't asked yet.
+ * @param redirectUri null in the device flow.
+ */
+function loginTimedOut(
+  timeoutMs: number,
+  at: LoginServer | null,
+  redirectUri: string | null,
+): QuorateError {
   const message = `nobody logged in within ${Math.round(timeoutMs / 1_000)} s`
-  return retryableError("TIMEOUT", message, hint)
+  if (at === null) return retryableError("TIMEOUT", message, "log in again")
+  const { authorization_endpoint: page, issuer } = at.server
+  const flow = redirectUri === null ? "with the device flow" : "in the browser"
+  const hint =
+    redirectUri === null
+      ? deviceTimeoutHint(at)
+      : sentences(
+          "Log in again.",
+          loginPageErrorHint(redirectUri, at.scope),
+          internalAddressHint(issuer, page),
+        )
+  return retryableError("TIMEOUT", `${message} ${flow}. quorate asked for ${askedText(at)}`, hint)
 }
 
-function tokensUnusable(
-  problem: string,
-  { grant_types_supported: grants }: LoginServer["server"],
-): QuorateError {
-  const hasNone = grants?.includes("refresh_token") === false
-  return refusedError(
-    "LOGIN_FAILED",
-    `the server's answer: ${problem}`,
-    hasNone
-      ? "this server issues no refresh tokens, so quorate has nothing to share. Let each program log in by itself"
-      : "request a scope that grants a refresh token, usually offline_access",
-  )
+function tokensUnusable(problem: string, at: LoginServer): QuorateError {
+  const message = `the login's token response can't be used: ${problem}. quorate asked for ${askedText(at)}`
+  return refusedError("LOGIN_FAILED", message, refreshTokenHint(at))
 }

@@ -5,7 +5,6 @@
 
 import { isSameRedirectUri, type Redirect } from "../../core/ports/redirect.ts"
 import { type QuorateError, usageError } from "../../core/base/errors.ts"
-import { shownUrl } from "../../core/base/shown-url.ts"
 import { isLoopback } from "../../core/oauth/loopback.ts"
 
 /** The logins of one session that wait for a URL with the application's own scheme. */
@@ -66,20 +65,6 @@ export function usesLoopbackRedirect(uri: string): boolean {
   throw wrongRedirect(
     "http: is only for 127.0.0.1, [::1] and localhost; elsewhere use https: or a custom scheme",
   )
-}
-
-/**
- * Says what to do about an error on the server's page, which only the user sees.
- *
- * @param uri the redirect URI. Null for a login with a code.
- * @param scope null for the server's default.
- */
-export function loginPageErrorHint(uri: string | null, scope: string | null): string {
-  const start = "if the server's page shows an error: the provider"
-  if (uri === null)
-    return `${start} ${scope === null ? "may need a scope" : `must allow this client the scope ${scope}`}`
-  const asked = scope === null ? "and may need a scope" : `and the scope ${scope}`
-  return `${start} must allow this client the redirect URI ${shownUrl(uri)}, ${asked}`
 }
 
 function wrongRedirect(what: string): QuorateError {

@@ -106,11 +106,6 @@ test("discovery asks an issuer once for concurrent callers, and again after a fa
 
 test.each([
   ["without a token endpoint", (issuer: string) => JSON.stringify({ issuer }), "NO_TOKEN_ENDPOINT"],
-  [
-    "whose token endpoint is not secure",
-    (issuer: string) => JSON.stringify({ issuer, token_endpoint: "http://as.example/token" }),
-    "NO_TOKEN_ENDPOINT",
-  ],
   ["that is no JSON", () => "canary", "OAUTH_PARSE_ERROR"],
   ["that is too large", () => " ".repeat(300_000), "TOO_LARGE"],
 ])(
@@ -216,7 +211,10 @@ test("discovery rejects endpoints without TLS on this machine from an issuer wit
   setDefaultCACertificates([...trusted, identity.cert])
   closers.push(async () => setDefaultCACertificates(trusted))
 
-  expect((await failure(discover(issuer))).message).toContain("(NO_TOKEN_ENDPOINT)")
+  expect(await failure(discover(issuer))).toMatchObject({
+    statusCause: "NO_TOKEN_ENDPOINT",
+    message: expect.stringContaining('insecure token endpoint, "http://127.0.0.1:1/x"'),
+  })
   named = ["revocation_endpoint", "authorization_endpoint", "device_authorization_endpoint"]
   const found = await discover(issuer)
 

@@ -32,8 +32,9 @@ import {
   safeEndpoint,
   scopeParameter,
   withIdTokenIssuer,
-  loginStep,
 } from "./login.ts"
+import { runStep } from "./errors.ts"
+import { authorizationStep, codeExchangeStep, pushStep } from "./steps.ts"
 import { CODE_EXCHANGE_RETRY_MS, retryUntilResponse } from "./lost-answer.ts"
 import { toUrlSearchParams } from "../token-endpoint.ts"
 
@@ -60,11 +61,7 @@ export function checkParameters(parameters: Readonly<Record<string, string>>): v
   const taken = Object.keys(parameters).find((name) => RESERVED.has(name))
   if (taken === undefined) return
   const message = `parameters: ${taken} is set by the login itself`
-  throw usageError(
-    "INVALID_OPTIONS",
-    message,
-    "Leave it out. To set the scope, use the option `scope`.",
-  )
+  throw usageError("INVALID_OPTIONS", message, "Leave it out, and set a scope with `scope`.")
 }
 
 /**
@@ -99,9 +96,11 @@ export async function browserLogin(
   signal.throwIfAborted()
   await onAnswer?.()
   signal.throwIfAborted()
-  return loginStep(signal, async () => {
-    const checked = validateAuthResponse(server, client, answerUrl, state)
-    return retryUntilResponse(async (ended) => {
+  const checked = await runStep(authorizationStep(at, parameters), signal, async () =>
+    validateAuthResponse(server, client, answerUrl, state),
+  )
+  return runStep(codeExchangeStep(at), signal, () =>
+    retryUntilResponse(async (ended) => {
       const issuedAtMs = Date.now()
       const answer = await authorizationCodeGrantRequest(
         server,
@@ -123,8 +122,8 @@ export async function browserLogin(
       const timed = withServerTime(client, [...answer.headers])
       const tokens = await processAuthorizationCodeResponse(own, timed, answer, { expectedNonce })
       return toLoginResponse(tokens, answer, issuedAtMs)
-    }, repeatMs)
-  })
+    }, repeatMs),
+  )
 }
 
 interface AuthorizationRequest {
@@ -171,7 +170,7 @@ async function authorizationUrl(
   for (const resource of resources) form.append("resource", resource)
   if (!isPushed) return url.href
   url.searchParams.set("client_id", client.client_id)
-  url.searchParams.set("request_uri", await pushRequest(at, form))
+  url.searchParams.set("request_uri", await pushRequest(at, form, parameters))
   return url.href
 }
 
@@ -182,11 +181,13 @@ async function authorizationUrl(
  * @returns the name under which the login page finds the parameters.
  */
 function pushRequest(
-  { authentication, client, request, server }: LoginServer,
+  at: LoginServer,
   form: URLSearchParams,
+  parameters: AuthorizationRequest["parameters"],
 ): Promise<string> {
+  const { authentication, client, request, server } = at
   safeEndpoint(server, "pushed_authorization_request_endpoint")
-  return loginStep(request.signal, async () => {
+  return runStep(pushStep(at, parameters), request.signal, async () => {
     const answer = await pushedAuthorizationRequest(server, client, authentication, form, request)
     const response = await processPushedAuthorizationResponse(server, client, answer)
     return response.request_uri

@@ -5,9 +5,12 @@
  */
 
 import {
+  calculatePKCECodeChallenge,
+  customFetch,
   deviceAuthorizationRequest,
   deviceCodeGrantRequest,
   type DeviceAuthorizationResponse,
+  generateRandomCodeVerifier,
   processDeviceAuthorizationResponse,
   processDeviceCodeResponse,
 } from "oauth4webapi"
@@ -15,17 +18,14 @@ import { isQuorateError, type QuorateError, refusedError } from "../../../core/b
 import { parseBody } from "../../../core/oauth/json.ts"
 import { exchangeParameters, resourcesOf } from "../../../core/oauth/refresh-parameters.ts"
 import { parseLifetimeSeconds } from "../../../core/oauth/answers/lifetime.ts"
-import type { RefreshParameters } from "../../../core/oauth/types.ts"
+import { codeExpiredError, errorCodeOf, isServerError, runStep, stepError } from "./errors.ts"
+import { flowHint, sentences } from "./hints.ts"
+import { deviceCodeStep, devicePollStep } from "./steps.ts"
 import {
   CODE_EXCHANGE_TIMEOUT_MS,
-  deviceCodeExpiredError,
-  errorCodeOf,
-  isServerError,
-  loginError,
   type LoginExtras,
   type LoginResponse,
   type LoginServer,
-  loginStep,
   safeEndpoint,
   scopeParameter,
   toLoginResponse,
@@ -72,24 +72,62 @@ export async function deviceLogin(
     resources = resourcesOf(refreshParameters),
   }: LoginExtras = {},
 ): Promise<LoginResponse> {
-  const { authentication, client, request, server } = at
-  const { signal } = request
-  safeEndpoint(server, "device_authorization_endpoint")
-  const code = await loginStep(signal, async () => {
-    const asked = new URLSearchParams({ ...scopeParameter(at), ...parameters })
-    for (const resource of resources) asked.append("resource", resource)
-    const answer = await deviceAuthorizationRequest(server, client, authentication, asked, request)
-    return processDeviceAuthorizationResponse(server, client, await inStandardForm(answer))
-  })
+  safeEndpoint(at.server, "device_authorization_endpoint")
+  const asked = new URLSearchParams({ ...scopeParameter(at), ...parameters })
+  for (const resource of resources) asked.append("resource", resource)
+  const { code, verifier } = await runStep(deviceCodeStep(at, parameters), at.request.signal, () =>
+    start(at, asked),
+  )
   const intervalSeconds = code.interval ?? INTERVAL_SECONDS
-  if (intervalSeconds >= code.expires_in) throw expiresTooEarly(code.expires_in, intervalSeconds)
+  if (intervalSeconds >= code.expires_in)
+    throw expiresTooEarly(at, code.expires_in, intervalSeconds)
   show({
     userCode: code.user_code,
     url: code.verification_uri,
     completeUrl: code.verification_uri_complete ?? null,
     expiresInSeconds: code.expires_in,
   })
-  return poll(at, code, { intervalSeconds, refreshParameters })
+  const additional = toUrlSearchParams(exchangeParameters(refreshParameters))
+  if (verifier !== null) additional.set("code_verifier", verifier)
+  return poll(at, code, { additional, intervalSeconds })
+}
+
+interface StartedLogin {
+  readonly code: DeviceAuthorizationResponse
+  /** Null unless the server has demanded PKCE. */
+  readonly verifier: string | null
+}
+
+/**
+ * RFC 8628 has no PKCE, but Keycloak demands it in this flow too if the client is set so, and
+ * responds with `invalid_request`.
+ */
+async function start(at: LoginServer, asked: URLSearchParams): Promise<StartedLogin> {
+  try {
+    return { code: await requestCode(at, asked), verifier: null }
+  } catch (error) {
+    if (!at.hasPkce || !isServerError(error) || error.error !== "invalid_request") throw error
+  }
+  const verifier = generateRandomCodeVerifier()
+  const withPkce = new URLSearchParams(asked)
+  withPkce.set("code_challenge", await calculatePKCECodeChallenge(verifier))
+  withPkce.set("code_challenge_method", "S256")
+  return { code: await requestCode(at, withPkce), verifier }
+}
+
+/** oauth4webapi adds a charset, with which oauthlib rejects this request. */
+const FORM_TYPE = { "content-type": "application/x-www-form-urlencoded" }
+
+async function requestCode(
+  { authentication, client, request, server }: LoginServer,
+  asked: URLSearchParams,
+): Promise<DeviceAuthorizationResponse> {
+  const answer = await deviceAuthorizationRequest(server, client, authentication, asked, {
+    ...request,
+    [customFetch]: (url, options) =>
+      request[customFetch](url, { ...options, headers: { ...options.headers, ...FORM_TYPE } }),
+  })
+  return processDeviceAuthorizationResponse(server, client, await inStandardForm(answer))
 }
 
 /**
@@ -113,19 +151,20 @@ async function poll(
   at: LoginServer,
   code: DeviceAuthorizationResponse,
   {
+    additional,
     intervalSeconds,
-    refreshParameters,
-  }: { readonly intervalSeconds: number; readonly refreshParameters: RefreshParameters | null },
+  }: { readonly additional: URLSearchParams; readonly intervalSeconds: number },
 ): Promise<LoginResponse> {
   const { signal } = at.request
+  const step = devicePollStep(at)
   const endsAtMs = performance.now() + code.expires_in * 1_000
   let seconds = intervalSeconds
   let failure: unknown = null
   while (performance.now() < endsAtMs) {
-    await loginStep(signal, () => longPause(seconds * 1_000, { signal }))
+    await runStep(step, signal, () => longPause(seconds * 1_000, { signal }))
     const isRepeated = failure !== null
-    const answer = await loginStep(signal, () =>
-      askForTokens(at, code.device_code, { isRepeated, refreshParameters }),
+    const answer = await runStep(step, signal, () =>
+      askForTokens(at, code.device_code, { additional, isRepeated }),
     )
     if (typeof answer !== "string" && !("error" in answer)) return answer
     // Ask less often if the server wants that, and also if the connection failed.
@@ -133,7 +172,7 @@ async function poll(
     failure = typeof answer === "string" ? null : answer.error
   }
   // The user may have entered the code while the server couldn't be asked.
-  throw failure === null ? deviceCodeExpiredError() : loginError(failure)
+  throw failure === null ? codeExpiredError(step) : stepError(step, failure)
 }
 
 /**
@@ -141,12 +180,16 @@ async function poll(
  * quorate doesn't try such a login, because the server may reject a code if it is asked about it
  * too early.
  */
-function expiresTooEarly(lifeSeconds: number, intervalSeconds: number): QuorateError {
+function expiresTooEarly(
+  { server }: LoginServer,
+  lifeSeconds: number,
+  intervalSeconds: number,
+): QuorateError {
   const message = `the server's code expires after ${lifeSeconds} s, but the server allows polling only after ${intervalSeconds} s`
   return refusedError(
     "LOGIN_FAILED",
     message,
-    "Log in with a browser, and tell the server's operator.",
+    sentences("Tell the server's operator.", flowHint(server, "browser")),
   )
 }
 
@@ -158,9 +201,9 @@ async function askForTokens(
   at: LoginServer,
   deviceCode: string,
   {
+    additional,
     isRepeated,
-    refreshParameters,
-  }: { readonly isRepeated: boolean; readonly refreshParameters: RefreshParameters | null },
+  }: { readonly additional: URLSearchParams; readonly isRepeated: boolean },
 ): Promise<PollResult> {
   const issuedAtMs = Date.now()
   const { authentication, client, request, server } = at
@@ -169,11 +212,7 @@ async function askForTokens(
     // Wait for the response even if the login is cancelled. If it contains tokens, they have to be
     // read so that they can be revoked.
     const signal = AbortSignal.timeout(CODE_EXCHANGE_TIMEOUT_MS)
-    const whole = {
-      ...request,
-      additionalParameters: toUrlSearchParams(exchangeParameters(refreshParameters)),
-      signal,
-    }
+    const whole = { ...request, additionalParameters: additional, signal }
     answer = await deviceCodeGrantRequest(server, client, authentication, deviceCode, whole)
   } catch (error) {
     request.signal.throwIfAborted()

@@ -20,6 +20,12 @@ export function loginPage(end: LoginEnd): string {
   return plainPage(title, text, end === "done" || end === "elsewhere")
 }
 
+/** For a response to a login that no longer waits, while another one does. */
+export function earlierLoginPage(): string {
+  const text = "That login has ended. Continue in the newest tab, or open the newest link."
+  return plainPage("This page belongs to an earlier login", text, false)
+}
+
 /**
  * Makes a page that contains no scripts, loads nothing, and follows the system's light or dark
  * mode.

@@ -1,29 +1,17 @@
 /**
- * The parts that both interactive logins use: the server's metadata, the client's authentication,
- * the scope, and the meaning of errors. The logins themselves are in `browser.ts` and `device.ts`,
- * which use oauth4webapi.
+ * The parts that both interactive logins use: the server's metadata, the client's authentication
+ * and the scope. The logins themselves are in `browser.ts` and `device.ts`, which use oauth4webapi.
  */
 
 import {
   allowInsecureRequests,
-  AuthorizationResponseError,
   customFetch,
-  JWT_TIMESTAMP_CHECK,
-  OperationProcessingError,
-  ResponseBodyError,
   type AuthorizationServer,
-  type Client,
   type ClientAuth,
   type TokenEndpointResponse,
 } from "oauth4webapi"
-import {
-  isQuorateError,
-  QuorateError,
-  refusedError,
-  retryableError,
-  usageError,
-} from "../../../core/base/errors.ts"
-import { isCauseCode } from "../../../core/oauth/cause.ts"
+import { refusedError, usageError } from "../../../core/base/errors.ts"
+import { quoteUrl } from "../../../core/base/shown-url.ts"
 import { privateKeyJwt } from "../client-assertion.ts"
 import { expectedIdTokenIssuer, issuerInIdToken, looksLikeEntra } from "../issuer.ts"
 import { endpointsToMetadata } from "../known-endpoints.ts"
@@ -33,24 +21,20 @@ import type { KnownServer } from "../../../core/oauth/servers/known-server.ts"
 import { findServer } from "../../../core/oauth/servers/find.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import type { RefreshParameters, ProviderSettings } from "../../../core/oauth/types.ts"
+import { type AskedLogin, flowHint, sentences } from "./hints.ts"
 import { send, createDpopSender, createFormatSender, peekJsonBody } from "./request.ts"
-import { discoverForLogin, errorCodeFor, hintForErrorCode } from "../metadata.ts"
+import { discoverForLogin, INSECURE_METADATA_HINT } from "../metadata.ts"
 import { clockOffsetFromResponse } from "../probe.ts"
 import { isEndpointAllowedForIssuer } from "../../http/target.ts"
 import { createClientAuth } from "../token-endpoint.ts"
-import { withConnectionHint } from "../../http/proxy.ts"
 
-export interface LoginServer {
-  readonly server: AuthorizationServer
-  readonly client: Client
+export interface LoginServer extends AskedLogin {
   readonly authentication: ClientAuth
   readonly known: KnownServer | null
   /** False for the few servers that reject a login with PKCE (RFC 7636). */
   readonly hasPkce: boolean
   /** True if an ID token may name a tenant in place of the metadata's issuer (`issuer.ts`). */
   readonly mayNameTenant: boolean
-  /** Separated by spaces. Null means the server's default. */
-  readonly scope: string | null
   /** The parameter in which this client requests the scope. */
   readonly scopeName: string
   /** Parameters that this server's login page needs. The login's own parameters take precedence. */
@@ -111,6 +95,7 @@ export async function resolveLoginServer(
       ? { known: findServer(issuer), server: { issuer, ...endpointsToMetadata(endpoints) } }
       : await discoverForLogin(issuer, { endpoints, format })
   const insecure = isLoopback(new URL(issuer).hostname)
+  const defaultScope = settings.scope === null ? (scopeOf(server) ?? known?.scope ?? null) : null
   return {
     server,
     known,
@@ -122,7 +107,10 @@ export async function resolveLoginServer(
       clientSecret,
       tokenEndpoint === null ? server : undefined,
     ),
-    scope: settings.scope ?? scopeOf(server) ?? known?.scope ?? null,
+    credential: settings.clientAuthentication === "none" ? "none" : "secret",
+    hasCustomHeaders: false,
+    scope: settings.scope ?? defaultScope,
+    defaultScope,
     scopeName: (clientSecret === null ? known?.publicScopeParameter : undefined) ?? "scope",
     parameters: known?.parameters ?? {},
     request: { [allowInsecureRequests]: insecure, [customFetch]: send, signal },
@@ -144,10 +132,10 @@ function scopeOf({ scopes_supported: known = [] }: AuthorizationServer): string 
   return known.includes("openid") ? "openid offline_access" : "offline_access"
 }
 
-const OTHER_WAY = {
-  authorization_endpoint: '`way: "device"`',
-  device_authorization_endpoint: '`way: "browser"`',
-  pushed_authorization_request_endpoint: '`way: "device"`',
+const OTHER_FLOW = {
+  authorization_endpoint: "device",
+  device_authorization_endpoint: "browser",
+  pushed_authorization_request_endpoint: "device",
 } as const
 const OWN_LOGIN_HINT = "get a token response with your own login, then call `login(tokens)`"
 
@@ -156,16 +144,17 @@ const OWN_LOGIN_HINT = "get a token response with your own login, then call `log
  *
  * @throws QuorateError `LOGIN_FAILED` if it isn't, or if the server doesn't have it.
  */
-export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OTHER_WAY): string {
+export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OTHER_FLOW): string {
   const url = server[field]
   if (url !== undefined && isEndpointAllowedForIssuer(server.issuer, url)) return url
   const name = field.replaceAll("_", " ")
-  const what = url === undefined ? "the server has no" : "the server names an insecure"
-  throw refusedError(
-    "LOGIN_FAILED",
-    `${what} ${name}`,
-    `use ${OTHER_WAY[field]}, or ${OWN_LOGIN_HINT}`,
-  )
+  const other = flowHint(server, OTHER_FLOW[field])
+  if (url === undefined) {
+    const hint = other === null ? OWN_LOGIN_HINT : `${other} Or ${OWN_LOGIN_HINT}.`
+    throw refusedError("LOGIN_FAILED", `the server has no ${name}`, hint)
+  }
+  const message = `the server names an insecure ${name}, ${quoteUrl(url)}`
+  throw refusedError("LOGIN_FAILED", message, sentences(INSECURE_METADATA_HINT, other))
 }
 
 /**
@@ -180,7 +169,8 @@ export function withRefreshParameters(
   const sender = dpopKey ? createDpopSender(dpopKey) : send
   return {
     ...at,
-    ...(clientKey && { authentication: privateKeyJwt(clientKey) }),
+    ...(clientKey && { authentication: privateKeyJwt(clientKey), credential: "key" }),
+    hasCustomHeaders: dpopKey !== undefined || (format?.headers ?? []).length > 0,
     request: { ...at.request, [customFetch]: createFormatSender(sender, format) },
   }
 }
@@ -215,86 +205,4 @@ export function toLoginResponse(
 ): LoginResponse {
   const clockOffsetMs = clockOffsetFromResponse(answer, issuedAtMs)?.offsetMs
   return { text: JSON.stringify(tokens), issuedAtMs, clockOffsetMs }
-}
-
-/**
- * Runs one step of a login. Errors of oauth4webapi contain codes and tokens, so only a short error
- * code is passed on.
- */
-export async function loginStep<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work()
-  } catch (error) {
-    signal.throwIfAborted()
-    throw loginError(error)
-  }
-}
-
-/** The error codes for a wrong client ID or secret: from RFC 6749 §5.2, and from GitHub. */
-const CLIENT_REFUSED: ReadonlySet<string> = new Set([
-  "invalid_client",
-  "incorrect_client_credentials",
-])
-
-export function loginError(error: unknown): unknown {
-  if (isQuorateError(error)) return error
-  const word = errorCodeOf(error)
-  if (word === "access_denied") {
-    return refusedError("DECLINED", "the login was declined at the server")
-  }
-  if (word === "expired_token") return deviceCodeExpiredError()
-  if (isServerError(error)) {
-    return new QuorateError("LOGIN_FAILED", "refused", `the server rejected the login (${word})`, {
-      hint: CLIENT_REFUSED.has(word)
-        ? "Check `clientId`, `clientSecret` and `clientAuthentication`. After a change at the provider, call `setProvider()`."
-        : "Check the client's registration with the provider: grant types, redirect URI, scope.",
-      // Replace `unauthorized_client`, because as a cause in the status it means that refreshes are
-      // not allowed.
-      statusCause: word === "unauthorized_client" ? "client_refused" : word,
-    })
-  }
-  if (word === JWT_TIMESTAMP_CHECK) {
-    const message = `the ID token isn't valid at the time of this computer's clock (${word})`
-    return refusedError(
-      "LOGIN_FAILED",
-      message,
-      "Correct the clock and its time zone, then log in again.",
-    )
-  }
-  if (error instanceof OperationProcessingError) {
-    const message = `the response doesn't match this server (${word})`
-    return refusedError(
-      "LOGIN_FAILED",
-      message,
-      "Check the issuer's address and the network. Another server, a proxy or a firewall may have responded.",
-    )
-  }
-  return new QuorateError(
-    "LOGIN_FAILED",
-    "retryable",
-    `the login failed because of a network error (${word})`,
-    {
-      hint:
-        hintForErrorCode(word) ?? withConnectionHint("Check the network, then log in again.", word),
-      statusCause: word,
-    },
-  )
-}
-
-/** The error for a device code that the user didn't enter in time. */
-export function deviceCodeExpiredError(): QuorateError {
-  const hint = "Log in again. If the server's page has shown an error, check the scope."
-  return retryableError("TIMEOUT", "the code was not used in time", hint)
-}
-
-export function isServerError(
-  error: unknown,
-): error is ResponseBodyError | AuthorizationResponseError {
-  return error instanceof ResponseBodyError || error instanceof AuthorizationResponseError
-}
-
-/** Returns the server's error code, or the code of the failure. */
-export function errorCodeOf(error: unknown): string {
-  if (isServerError(error)) return isCauseCode(error.error) ? error.error : "unreadable"
-  return errorCodeFor(error)
 }

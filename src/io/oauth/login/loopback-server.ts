@@ -16,6 +16,7 @@ import type { AddressInfo } from "node:net"
 
 import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
 import { limitKeylessBytes } from "../../http/keyless-bytes.ts"
+import { earlierLoginPage } from "./last-page.ts"
 
 /**
  * Returns true if the request was the response to this login. The login then answers the browser.
@@ -85,7 +86,9 @@ function startShared(hostname: string, port: string): SharedPort {
   const handlers = new Set<AnswerHandler>()
   const onRequest: RequestListener = (request, response) => {
     if ([...handlers].some((handle) => handle(request, response))) return
-    respond(response, 404, "Nothing is here.\n", "text/plain")
+    if (/[?&]state=/.test(request.url ?? ""))
+      respond(response, 404, earlierLoginPage(), "text/html")
+    else respond(response, 404, "Nothing is here.\n", "text/plain")
   }
   return { servers: listenOnLoopback(hostname, port, onRequest), handlers, logins: 0 }
 }
@@ -125,8 +128,8 @@ async function listenAt(host: string, port: string, handle: RequestListener): Pr
       cause: error,
       hint:
         errorCodeOrNull(error) !== "EADDRINUSE"
-          ? "This program can't listen there. Check its sandbox, choose another redirect URI, or log in with a device code."
-          : "Cancel the other login or stop the program that uses this port, or choose another redirect URI.",
+          ? "This program can't listen there. Check its sandbox, or choose another redirect URI with `redirectUri`."
+          : "Cancel the other login or stop the program that uses this port, or choose another redirect URI with `redirectUri`.",
     })
   }
 }

@@ -7,7 +7,8 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { OperationProcessingError } from "oauth4webapi"
 import { type QuorateError, retryableError } from "../../../core/base/errors.ts"
-import { CODE_EXCHANGE_TIMEOUT_MS, isServerError, errorCodeOf } from "./login.ts"
+import { errorCodeOf, isServerError } from "./errors.ts"
+import { CODE_EXCHANGE_TIMEOUT_MS } from "./login.ts"
 
 /**
  * How long to repeat the request, in ms. Codes are valid for at least a minute, but the user is

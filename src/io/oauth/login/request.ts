@@ -1,7 +1,7 @@
 /**
  * Sends the requests of a login, and converts the responses to the standard form (RFC 6749 §5, RFC
  * 8628 §3.2), because some servers have their own dialect. If the response comes from a proxy or a
- * rate limiter, the result is an error after which the login can be repeated. `login.ts` decides
+ * rate limiter, the result is an error after which the login can be repeated. `errors.ts` decides
  * what the other answers mean.
  */
 

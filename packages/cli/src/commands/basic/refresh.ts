@@ -117,6 +117,8 @@ function fieldsIn(texts: readonly string[] | undefined): TokenFields {
 /** Replaces the library's options in a hint by the flags of this command. */
 function withFlags(hint: string): string {
   return hint
+    .replace("`issuer`", "--issuer")
+    .replace("`tokenEndpoint`", "--token-endpoint")
     .replace(/`fields\.at`(?: "([\w/.~-]+)")?/, (_, at?: string) => `--at${at ? ` ${at}` : ""}`)
     .replaceAll(/`fields\.(\w+)`/g, (_, name: string) => `--field ${FIELD_NAMES[name] ?? name}=...`)
 }

@@ -4,6 +4,7 @@
  * accept any port.
  */
 
+import { errorCodeOrNull, isQuorateError, withErrorMessage } from "#base/errors"
 import { findServer } from "#oauth/servers/find"
 import type { Context } from "../../context.ts"
 import { readProfileSettings } from "../../terminal/reach.ts"
@@ -15,6 +16,32 @@ export function defaultRedirectUri(issuer: string | null): string {
   const needsLocalhost = findServer(issuer ?? "")?.needsLocalhost !== undefined
   return `http://${needsLocalhost ? "localhost" : "127.0.0.1"}:${PORT}/callback`
 }
+
+/**
+ * Logs in with the redirect address that the user named, or with the default one. If the port of
+ * the default address is in use, any free port will do.
+ */
+export async function withRedirect<T>(
+  named: string | undefined,
+  context: Context,
+  logIn: (redirectUri: string) => Promise<T>,
+): Promise<T> {
+  const usual = defaultRedirectUri(await readProfileIssuer(context))
+  try {
+    return await logIn(named ?? usual)
+  } catch (error) {
+    if (named !== undefined || errorCodeOrNull(error) !== "CANNOT_LISTEN") throw error
+  }
+  context.output.note(PORT_IN_USE)
+  try {
+    return await logIn(withAnyPort(usual))
+  } catch (error) {
+    if (!isQuorateError(error) || !["LOGIN_FAILED", "TIMEOUT"].includes(error.code)) throw error
+    throw withErrorMessage(error, error.message, `${PORT_IN_USE}. ${error.hint ?? ""}`.trim())
+  }
+}
+
+const PORT_IN_USE = `port ${PORT} is in use, perhaps by another login, so this login uses a free port. If the server rejects that, stop the other program and log in again`
 
 /**
  * Returns the address without its port, so that the login takes any free one. The host stays the

@@ -27,7 +27,9 @@ import {
   parseMcpLoginArguments,
 } from "../../mcp-arguments.ts"
 import { tableText } from "../../terminal/text.ts"
-import { browserOpener, stepText } from "../login/login.ts"
+import { withBrowserOffer } from "../login/browser-offer.ts"
+import { AT_MCP_SERVER, withHintWords } from "../login/hint-words.ts"
+import { browserOpener, stepText } from "../login/steps.ts"
 import { logout as endLogin } from "../login/logout.ts"
 import {
   agreeToStandby,
@@ -61,13 +63,28 @@ export async function login(
   const wanted = parseMcpLoginArguments(address, port, options)
   if (standby === true) return createStandby(context, wanted)
   const folder = loginFolderFor(wanted)
-  const tell = (step: LoginStep): void => stepText(step).forEach((text) => output.note(text))
-  const asked = { ...wanted, openBrowser: browserOpener() }
   for (;;) {
-    const result = await logIn(folder, asked, tell, signal)
+    const result = await atTerminal(context, wanted, (asked, tell) =>
+      logIn(folder, asked, tell, signal),
+    )
     if (result !== "busy") return output.answer({ url: address, result }, ANSWER[result])
     await finishOther(folder, context)
   }
+}
+
+/** Prints the steps of a login, and words its hints for `mcp login`. */
+function atTerminal<T>(
+  context: Context,
+  wanted: RemoteLoginOptions,
+  run: (asked: RemoteLoginOptions, tell: (step: LoginStep) => void) => Promise<T>,
+): Promise<T> {
+  const tell = (step: LoginStep): void =>
+    stepText(step).forEach((text) => context.output.note(text))
+  return withBrowserOffer(context, wanted.way, (way) =>
+    run({ ...wanted, way, openBrowser: browserOpener() }, tell).catch((error: unknown) => {
+      throw withHintWords(error, AT_MCP_SERVER)
+    }),
+  )
 }
 
 async function createStandby(context: Context, wanted: RemoteLoginOptions): Promise<void> {
@@ -79,13 +96,14 @@ async function createStandby(context: Context, wanted: RemoteLoginOptions): Prom
 }
 
 /** Uses the redirect URI that is registered for the MCP server's client. */
-export function standbyLoginAt(
-  { output, profile, signal }: Context,
-  wanted: RemoteLoginOptions,
-): LogInStandby {
-  const tell = (step: LoginStep): void => stepText(step).forEach((text) => output.note(text))
-  const asked = { ...wanted, openBrowser: browserOpener() }
-  return async () => notesAfterStandby(await logInStandby(profile, asked, tell, signal))
+export function standbyLoginAt(context: Context, wanted: RemoteLoginOptions): LogInStandby {
+  const { profile, signal } = context
+  return async () =>
+    notesAfterStandby(
+      await atTerminal(context, wanted, (asked, tell) =>
+        logInStandby(profile, asked, tell, signal),
+      ),
+    )
 }
 
 /** @throws QuorateError `LOGIN_REQUIRED` if there is no login with exactly these options. */

@@ -1,0 +1,139 @@
+/**
+ * Turns what a step of a login has thrown into an error that names the step, what was asked for,
+ * and what to change. Errors of oauth4webapi contain codes and tokens, so they aren't passed on.
+ */
+
+import {
+  AuthorizationResponseError,
+  JWT_TIMESTAMP_CHECK,
+  OperationProcessingError,
+  ResponseBodyError,
+} from "oauth4webapi"
+
+import {
+  isQuorateError,
+  quote,
+  QuorateError,
+  refusedError,
+  retryableError,
+  withErrorMessage,
+} from "../../../core/base/errors.ts"
+import { shownUrl } from "../../../core/base/shown-url.ts"
+import { isCauseCode } from "../../../core/oauth/cause.ts"
+import { withConnectionHint } from "../../http/proxy.ts"
+import { errorCodeFor, hintForErrorCode } from "../metadata.ts"
+import { internalAddressHint, sentences } from "./hints.ts"
+
+/** One request of a login, as its errors describe it. */
+export interface FailingStep {
+  /** Completes "at". */
+  readonly name: string
+  /** Completes "quorate asked for". */
+  readonly asked: string
+  readonly issuer: string
+  readonly endpoint: string | undefined
+  /** True if the request carried something secret, which the server's description could repeat. */
+  readonly hasSecrets: boolean
+  /** Says what to change after this OAuth error code. */
+  readonly refusal: (word: string) => Advice
+  /** Says what to do if the user hasn't finished in time. */
+  readonly timeoutHint?: string | undefined
+}
+
+interface Advice {
+  readonly hint: string
+  readonly problem?: string | undefined
+}
+
+type ServerError = ResponseBodyError | AuthorizationResponseError
+
+/** @throws QuorateError `DECLINED`, `TIMEOUT` or `LOGIN_FAILED`, or the signal's reason. */
+export async function runStep<T>(
+  step: FailingStep,
+  signal: AbortSignal,
+  work: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await work()
+  } catch (error) {
+    signal.throwIfAborted()
+    throw stepError(step, error)
+  }
+}
+
+export function stepError(step: FailingStep, error: unknown): QuorateError {
+  if (isQuorateError(error)) {
+    if (error.code !== "LOGIN_FAILED") return error
+    return withErrorMessage(error, `${error.message}, at ${step.name}`, error.hint)
+  }
+  if (isServerError(error)) return refusal(step, error)
+  const word = errorCodeOf(error)
+  if (word === JWT_TIMESTAMP_CHECK) {
+    const message = `the ID token isn't valid at the time of this computer's clock (${word})`
+    return refusedError(
+      "LOGIN_FAILED",
+      message,
+      "Correct the clock and its time zone, then log in again.",
+    )
+  }
+  if (error instanceof OperationProcessingError) {
+    return refusedError(
+      "LOGIN_FAILED",
+      `the response to ${step.name} doesn't match this server (${word})`,
+      "Check the issuer's address and the network. Another server, a proxy or a firewall may have responded.",
+    )
+  }
+  const message = `the login failed at ${step.name} because of a network error (${word})`
+  const hint = sentences(
+    hintForErrorCode(word) ?? withConnectionHint("Check the network, then log in again.", word),
+    internalAddressHint(step.issuer, step.endpoint),
+  )
+  return new QuorateError("LOGIN_FAILED", "retryable", message, { hint, statusCause: word })
+}
+
+function refusal(step: FailingStep, error: ServerError): QuorateError {
+  const word = errorCodeOf(error)
+  // The description goes into the hint, because messages are logged.
+  const said = step.hasSecrets ? null : descriptionOf(error)
+  if (word === "access_denied") {
+    const hint = `quorate asked for ${step.asked}. If you didn't decline that, ask the provider to allow it for your account.`
+    return refusedError("DECLINED", "the login was declined at the server", sentences(said, hint))
+  }
+  if (word === "expired_token") return codeExpiredError(step)
+  const { hint, problem } = step.refusal(word)
+  const message = `the server rejected the login at ${step.name} (${word}). quorate asked for ${step.asked}`
+  return new QuorateError("LOGIN_FAILED", "refused", message, {
+    hint: sentences(said, hint),
+    problem,
+    // Replace `unauthorized_client`, because as a cause in the status it means that refreshes are
+    // not allowed.
+    statusCause: word === "unauthorized_client" ? "client_refused" : word,
+  })
+}
+
+const DESCRIPTION_LENGTH_MAX = 200
+
+/** Returns `error_description` as a sentence. Backticks would mark an option in a hint. */
+function descriptionOf({ error_description: given }: ServerError): string | null {
+  if (typeof given !== "string") return null
+  const words = given.slice(0, 10 * DESCRIPTION_LENGTH_MAX).match(/[^\s\p{C}`]+/gu)
+  if (words === null) return null
+  const text = words.map((word) => (/:\/\/|\?./.test(word) ? shownUrl(word) : word)).join(" ")
+  return `The server says ${quote(text.replace(/(?<!\.)\.$/, ""), DESCRIPTION_LENGTH_MAX)}.`
+}
+
+/** The error for a device code that the user didn't enter in time. */
+export function codeExpiredError({ asked, timeoutHint }: FailingStep): QuorateError {
+  const message = `the code of the device flow was not used in time. quorate asked for ${asked}`
+  return retryableError("TIMEOUT", message, timeoutHint ?? "Log in again.")
+}
+
+export function isServerError(error: unknown): error is ServerError {
+  return error instanceof ResponseBodyError || error instanceof AuthorizationResponseError
+}
+
+/** Returns the server's error code, or the code of the failure. */
+export function errorCodeOf(error: unknown): string {
+  if (isServerError(error)) return isCauseCode(error.error) ? error.error : "unreadable"
+  return errorCodeFor(error)
+}
