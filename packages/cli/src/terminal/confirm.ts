@@ -120,7 +120,16 @@ export async function answered(
   signal: AbortSignal,
   terminal: Terminal = process,
 ): Promise<string> {
-  return (await asked(question, signal, terminal))?.trim() ?? ""
+  return (await answeredOrNull(question, signal, terminal)) ?? ""
+}
+
+/** Like {@link answered}, but returns null at the end of the input. */
+export async function answeredOrNull(
+  question: string,
+  signal: AbortSignal,
+  terminal: Terminal = process,
+): Promise<string | null> {
+  return (await asked(question, signal, terminal))?.trim() ?? null
 }
 
 /**

@@ -15,8 +15,14 @@ import type { InitOptions } from "../login/init.ts"
 
 const COLUMN = 24
 
-/** @throws QuorateError kind `usage` if the user gives no response. */
-export async function askForClient(context: Context): Promise<InitOptions> {
+/**
+ * @param given what the options already say, and so isn't asked for.
+ * @throws QuorateError kind `usage` if the user gives no response.
+ */
+export async function askForClient(
+  context: Context,
+  given: InitOptions = {},
+): Promise<InitOptions> {
   const { output, signal } = context
   output.note(`which service is the login for?\n${listText(output.columns)}`)
   const choice = await askForService(context)
@@ -28,10 +34,11 @@ export async function askForClient(context: Context): Promise<InitOptions> {
   if (service?.takesAnyRedirect !== true)
     output.note(`  redirect URI (callback URL): ${defaultRedirectUri(issuer)}`)
   const clientId = await answerOrThrow("The client ID that you get there:", signal)
-  const secret = service?.hasSecret === true ? await askSecret("Its client secret", signal) : ""
+  const needsSecret = service?.hasSecret === true && given.clientSecretFile === undefined
+  const secret = needsSecret ? await askSecret("Its client secret", signal) : ""
   const client = { issuer, clientId, clientSecret: secret || undefined }
   const usual = service?.scope
-  if (usual === undefined) return client
+  if (usual === undefined || given.scope !== undefined) return client
   const question = `What the login may do (scopes), or Enter for "${usual}":`
   return { ...client, scope: (await answered(question, signal)) || usual }
 }

@@ -45,6 +45,8 @@ const UP_EXAMPLE = `
 The command only does what is missing, and prompts for the details it needs. Without options, it lists providers to choose from. With --yes,
 quorate is also set to start automatically; otherwise it may only run until the machine restarts. \`quorate down\` stops it. If you need an
 option that only \`init\` or \`login\` has, run that command first.
+Until the first login, --issuer with --client-id replaces the whole client, and any one of its options corrects only that value. A saved secret
+or endpoint is never used with another issuer. After the login, only --client-secret-file changes anything, on all devices.
 
 Example:
   quorate up        # on the first device: asks which service the login is for
