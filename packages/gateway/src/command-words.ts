@@ -42,22 +42,14 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   clientAuthentication:
     "`quorate init --issuer URL --client-id ID --client-secret-file FILE --client-authentication METHOD`",
   provider: "`quorate up --issuer URL --client-id ID`",
-  tokenEndpoint: "`quorate init --issuer URL --client-id ID --token-endpoint URL`",
-  authorizationEndpoint: "--authorization-endpoint",
+  "{ tokenEndpoint, authorizationEndpoint }":
+    "`quorate init --issuer URL --client-id ID --token-endpoint URL --authorization-endpoint URL`",
 }
 
-/**
- * Returns a hint of the library in the words of the command.
- *
- * @param own replacements that take precedence, where other commands change the settings.
- */
-export function rewriteHintForCli(
-  hint: string,
-  own: Readonly<Record<string, string>> = {},
-): string {
-  const words = { ...CLI_HINT_REPLACEMENTS, ...own }
+/** Returns a hint of the library in the words of the command. */
+export function rewriteHintForCli(hint: string): string {
   return hint
-    .replaceAll(/`([^`]+)`/g, (whole, name: string) => words[name] ?? whole)
+    .replaceAll(/`([^`]+)`/g, (whole, name: string) => CLI_HINT_REPLACEMENTS[name] ?? whole)
     .replaceAll(
       /\b(c|C)all `quorate /g,
       (_, c: string) => `${c === "c" ? "run" : "Run"} \`quorate `,

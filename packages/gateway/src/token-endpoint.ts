@@ -150,7 +150,7 @@ export class TokenEndpoint {
         if (!permit.holds) return LOGIN_HAS_MOVED
         const usual = rewriteHintForCli(error.hint ?? LOG_IN)
         // The way to log in may name files, and the program may run on another machine.
-        const hint = usual === LOG_IN && isSharedClient(permit.client) ? SEE_STATUS : usual
+        const hint = usual.startsWith(LOG_IN) && isSharedClient(permit.client) ? SEE_STATUS : usual
         const named = hint.replaceAll("`quorate ", `\`${cliPrefixForProfile(permit.account)} `)
         return oauthErrorResponse(400, "invalid_grant", `${error.message}: ${named}`)
       }

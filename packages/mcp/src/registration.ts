@@ -74,7 +74,7 @@ export async function registerClient(
   }
   const step: FailingStep = {
     name: "the registration of a client",
-    asked: `a native client with the grant types ${grants.join(", ")}`,
+    asked: `for a native client with the grant types ${grants.join(", ")}`,
     issuer: server.issuer,
     endpoint,
     // The user's own metadata may contain a software statement, which is an assertion.

@@ -29,7 +29,7 @@ export type ErrorKind =
 export type ErrorCode =
   | "USAGE" // The command or call is invalid.
   | "INVALID_OPTIONS" // One or more options are invalid. The message lists them.
-  | "PROVIDER_MISMATCH" // The profile belongs to a different authorization server or client, and has had a login or a second device, or is open. Name that provider in `provider.replaces`, or use another profile.
+  | "PROVIDER_MISMATCH" // The profile or cluster belongs to a different authorization server or client. Name that one in `provider.replaces`, or use another profile. Before its first login, a profile takes another provider once its other sessions are closed.
   | "ALREADY_INITIALIZED" // The profile was created with different settings, or already belongs to a cluster.
   | "NOT_INITIALIZED" // There is no profile yet. Pass `provider`, or join with a ticket (`quorate init`, `quorate join`).
   | "LOGIN_REQUIRED" // The user has to log in. The hint says why.

@@ -123,7 +123,7 @@ const MISSING = /^http_4(?:04|10)$/
 /** Errors of the network, as Node calls them. */
 const UNREACHED = /^(?:E[A-Z]+|EAI_AGAIN|TIMEOUT|PROXY_\w+)$/
 const HINT =
-  "Check the network, and correct a wrong issuer URL with `issuer`. For a server without metadata, name its endpoints with `tokenEndpoint` and `authorizationEndpoint`."
+  "Check the issuer URL and the network. Correct a wrong URL with `issuer`. For a server without metadata, name its endpoints with `{ tokenEndpoint, authorizationEndpoint }`."
 /** A server behind a proxy that terminates TLS may not know that its public address has https. */
 export const INSECURE_METADATA_HINT =
   "Codes and tokens need https. The server's administrator has to set its public URL, or let it trust its reverse proxy's forwarded headers."
@@ -187,7 +187,7 @@ export function checkMetadata(
   const tokenEndpoint =
     endpoints.token ?? endpointsOf(known, issuer).refresh ?? server.token_endpoint
   const { revocation_endpoint: revocation } = server
-  if (tokenEndpoint === undefined) throw discoveryFailed(issuer, "NO_TOKEN_ENDPOINT", HINT)
+  if (typeof tokenEndpoint !== "string") throw discoveryFailed(issuer, "NO_TOKEN_ENDPOINT", HINT)
   if (!isEndpointAllowedForIssuer(issuer, tokenEndpoint))
     throw insecureTokenEndpoint(issuer, tokenEndpoint)
   const revocable = revocation !== undefined && isEndpointAllowedForIssuer(issuer, revocation)
@@ -196,9 +196,9 @@ export function checkMetadata(
 }
 
 function insecureTokenEndpoint(issuer: string, endpoint: string): QuorateError {
-  const message = `the metadata of ${quoteUrl(issuer)} names an insecure token endpoint, ${quoteUrl(String(endpoint))}`
+  const message = `the metadata of ${quoteUrl(issuer)} names an insecure token endpoint, ${quoteUrl(endpoint)}`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-    hint: `${INSECURE_METADATA_HINT} Until then, name the https endpoints with \`tokenEndpoint\` and \`authorizationEndpoint\`.`,
+    hint: `${INSECURE_METADATA_HINT} Until then, name the https endpoints with \`{ tokenEndpoint, authorizationEndpoint }\`.`,
     statusCause: "NO_TOKEN_ENDPOINT",
   })
 }
@@ -207,7 +207,7 @@ function otherIssuer(issuer: string, own: string): QuorateError {
   const message = `${quoteUrl(issuer)} reports that its issuer is ${quoteUrl(own)}`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
     hint: isEndpointAllowedForIssuer(issuer, own)
-      ? "If this is the server that you mean, pass that URL with `issuer`. If it is an internal address, the server's administrator has to set its public URL."
+      ? "If this is the server that you mean, use that URL, with `issuer`. If it is an internal address, the server's administrator has to set its public URL."
       : INSECURE_METADATA_HINT,
     statusCause: "wrong_issuer",
   })

@@ -269,10 +269,10 @@ function loginTimedOut(
           loginPageErrorHint(redirectUri, at.scope),
           internalAddressHint(issuer, page),
         )
-  return retryableError("TIMEOUT", `${message} ${flow}. quorate asked for ${askedText(at)}`, hint)
+  return retryableError("TIMEOUT", `${message} ${flow}. quorate asked ${askedText(at)}`, hint)
 }
 
 function tokensUnusable(problem: string, at: LoginServer): QuorateError {
-  const message = `the login's token response can't be used: ${problem}. quorate asked for ${askedText(at)}`
+  const message = `the login's token response can't be used: ${problem}. quorate asked ${askedText(at)}`
   return refusedError("LOGIN_FAILED", message, refreshTokenHint(at))
 }

@@ -118,7 +118,7 @@ test.each([
     expect(error).toMatchObject({ code: "DISCOVERY_FAILED", kind: "retryable" })
     expect(error.cause).toBe(undefined)
     expect(error.message).toBe(`no metadata found for "${issuer}" (${code})`)
-    expect(error.hint).toContain("`tokenEndpoint`")
+    expect(error.hint).toContain("tokenEndpoint")
   },
 )
 

@@ -10,6 +10,7 @@ import { join } from "node:path"
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { readProfileSettings } from "../../../packages/cli/src/terminal/reach.ts"
+import { open } from "../../session/profiles.ts"
 import { CLIENT_ID, registeredServer, SECRET } from "./registered-server.ts"
 import { browser, Computer } from "./user.ts"
 
@@ -93,6 +94,50 @@ describe.runIf(process.platform === "linux")("before the first login", () => {
     expect(requestsAtQuestion).toEqual([1, 2, 3])
   })
 
+  test.for(["--scope", "--client-secret-file"])(
+    "`up %s` counts while a program has the profile open",
+    async (option) => {
+      const { issuer } = await registeredServer(option === "--scope" ? {} : CONFIDENTIAL)
+      const desk = new Computer()
+      const isScope = option === "--scope"
+      await desk.run(["init", ...client(issuer), ...(isScope ? ["--scope", "openid"] : [])])
+      await open({ profile: desk.profile })
+
+      const value = isScope ? "openid offline_access" : desk.secretFile(SECRET)
+
+      expect(await desk.run(["up", option, value])).toMatchObject({ code: 0 })
+    },
+  )
+
+  test("`up` doesn't set an application's profile up again with its earlier provider", async () => {
+    const [earlier, current] = [await registeredServer({}), await registeredServer({})]
+    const desk = new Computer()
+    const replaces = { issuer: earlier.issuer, clientId: CLIENT_ID }
+    for (const provider of [replaces, { issuer: current.issuer, clientId: CLIENT_ID, replaces }])
+      await (await open({ profile: desk.profile, provider })).close()
+
+    const ended = await desk.run(["up", "--client-secret-file", desk.secretFile(SECRET)])
+
+    expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining("isn't used") })
+    expect([earlier.posts.length, current.posts.length]).toEqual([0, 1])
+  })
+
+  test("`up` offers the browser once, and keeps it after the secret was entered", async () => {
+    const { issuer } = await registeredServer(CONFIDENTIAL)
+    const desk = new Computer(true)
+
+    const { code } = await desk.run(["up", ...client(issuer)], (question) =>
+      question.includes("Its client secret") ? SECRET : "",
+    )
+
+    expect(code).toBe(0)
+    expect(desk.questions.map((question) => question.split("\n").at(-1))).toEqual([
+      expect.stringContaining("with a browser instead"),
+      expect.stringContaining("The client ID"),
+      expect.stringContaining("Its client secret"),
+    ])
+  })
+
   test("`up --yes` asks nothing", async () => {
     const { issuer } = await registeredServer({})
     const desk = new Computer(true)
@@ -164,6 +209,22 @@ describe.runIf(process.platform === "linux")("after the first login", () => {
     expect(await desk.run(["token", "--force"])).toMatchObject({ code: 0 })
   })
 
+  test("no hint advises a correction that only works before the first login", async () => {
+    const as = await registeredServer({})
+    const desk = new Computer()
+    await desk.run(["up", ...client(as.issuer)])
+    as.change({ instead: () => [401, { error: "invalid_client" }] })
+
+    const { stderr } = await desk.run(["login"])
+    const lone = await desk.run(["up", "--client-id", "other"])
+
+    expect(stderr).toContain("correct it with a new profile: `quorate up --account NAME`")
+    expect(lone).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("before its first login"),
+    })
+  })
+
   test("a hint names `set scope`, because `up --scope` would change nothing", async () => {
     const { issuer } = await registeredServer({})
     const desk = new Computer()
@@ -218,8 +279,8 @@ describe.runIf(process.platform === "linux")("after a refused device flow", () =
 describe.runIf(process.platform === "linux")("the second computer", () => {
   test("gets a token after a typo in the repository and one in the ticket", async () => {
     const { issuer } = await registeredServer({})
-    const open = browser()
-    const [desk, laptop] = [new Computer(false, open), new Computer(false, open)]
+    const opens = browser()
+    const [desk, laptop] = [new Computer(false, opens), new Computer(false, opens)]
     const repository = join(desk.folder, "quorate.git")
     execFileSync("git", ["init", "--quiet", "--bare", repository])
     for (const one of [desk, laptop]) one.install("git")
@@ -247,7 +308,7 @@ describe.runIf(process.platform === "linux")("the second computer", () => {
     for (const { stderr } of [cutOff, mistyped]) expect(stderr).toMatch(/ticket[^]*\nhint: /)
     expect(joined).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining("aren't used with a ticket"),
+      stderr: expect.stringContaining("yours aren't used"),
     })
     expect(await laptop.run(["token", "--force"])).toMatchObject({ code: 0 })
   })

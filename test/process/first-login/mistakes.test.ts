@@ -70,7 +70,9 @@ describe.runIf(process.platform === "linux")("a first login", () => {
     const desk = new Computer(scene.overSsh)
     await desk.run(["init", ...flagsOf(desk, scene.given)])
 
-    await followHint(desk, scene, await untilRefreshed(desk, ["login"]), ["login"])
+    const failed = await untilRefreshed(desk, ["login"])
+
+    expect(await followHint(desk, scene, failed, ["login"])).toMatchObject({ code: 0 })
   })
 
   test.for(NAMES)("with `up`: %s", async (name) => {
@@ -79,12 +81,12 @@ describe.runIf(process.platform === "linux")("a first login", () => {
 
     const failed = await untilRefreshed(desk, ["up", ...flagsOf(desk, scene.given)])
 
-    await followHint(desk, scene, failed, ["up"])
+    expect(await followHint(desk, scene, failed, ["up"])).toMatchObject({ code: 0 })
   })
 
   test.for(NAMES)("with `up` at a terminal: %s", async (name) => {
     const scene = await sceneOf(name)
-    const { as, given, remedy, says } = scene
+    const { as, given, isAsked = false, remedy, says } = scene
     const desk = new Computer(scene.overSsh)
     const right = { ...given, ...("set" in remedy && remedy.set) }
     // No question asks for an endpoint, so the user presses Ctrl-C and runs the hint's command.
@@ -102,10 +104,11 @@ describe.runIf(process.platform === "linux")("a first login", () => {
     const [shown = ended.stderr] = desk.questions
     expect(shown).toMatch(says)
     expect(shown).toContain("\nhint: ")
-    expect(desk.questions.length).toBeLessThanOrEqual(2)
+    expect(isAsked ? [1, 2] : [0]).toContain(desk.questions.length)
     // The answers to the questions are enough.
-    expect(ended.code === 0).toBe(desk.questions.length > 0 && !mustLeave)
-    if (ended.code !== 0) await followHint(desk, scene, ended, ["up"])
+    expect(ended.code === 0).toBe(isAsked && !mustLeave)
+    const last = ended.code === 0 ? ended : await followHint(desk, scene, ended, ["up"])
+    expect(last).toMatchObject({ code: 0 })
   })
 })
 
@@ -123,34 +126,40 @@ async function untilRefreshed(desk: Computer, ...command: Parameters<Computer["r
   return ended.code === 0 ? desk.run(["token", "--force"]) : ended
 }
 
-/** @param again the command that logs in, if the hint's own doesn't. */
+/**
+ * Checks the failure, and does what its hint says.
+ *
+ * @param again the command that logs in, if the hint's own doesn't.
+ * @returns the result of the first refresh afterwards.
+ */
 async function followHint(desk: Computer, scene: Scene, failed: CommandResult, again: string[]) {
   const { as, remedy, says } = scene
   const [, hint = ""] = /\nhint: (.*)/.exec(failed.stderr) ?? []
+  const named = "option" in remedy ? CLI_HINT_REPLACEMENTS[remedy.option]! : remedy.advice
   expect(failed.stderr).toMatch(says)
   expect(failed.stderr).not.toMatch(/an-old-secret/)
+  expect(hint).toMatch(named)
   // The library's words are gone, and no port that was chosen at random has to be registered.
   expect(hint).not.toMatch(/`(?!quorate )[a-z]|127\.0\.0\.1:(?!8400)\d+\/callback/)
-  let command = again
   if ("atProvider" in remedy) {
-    expect(hint).toMatch(remedy.advice)
     as.change(remedy.atProvider)
-  } else {
-    const named = CLI_HINT_REPLACEMENTS[remedy.option] ?? ""
-    expect(hint).toContain(named)
-    const flags = flagsOf(desk, remedy.set)
-    const filled = named.replaceAll("`", "")
-    // The command's placeholders get the right values.
-    const words = filled
+    return untilRefreshed(desk, again)
+  }
+  const command = filledIn(String(named), flagsOf(desk, remedy.set))
+  if (command[0] !== "init") return untilRefreshed(desk, command)
+  await desk.run(command)
+  return untilRefreshed(desk, again)
+}
+
+/** Returns the words of a hint's command, with these flags in place of its placeholders. */
+function filledIn(named: string, flags: string[]): string[] {
+  const command = named.replaceAll("`", "")
+  expect(flags).toEqual(expect.arrayContaining(command.match(/--\S+(?= [A-Z]+\b)/g) ?? []))
+  return [
+    ...command
       .replaceAll(/ --\S+ [A-Z]+\b/g, "")
       .split(" ")
-      .slice(1)
-    expect(flags).toEqual(expect.arrayContaining(filled.match(/--\S+(?= [A-Z]+\b)/g) ?? []))
-    command = [...words, ...flags]
-    if (words[0] === "init") {
-      expect(await desk.run(command)).toMatchObject({ code: 0 })
-      command = again
-    }
-  }
-  expect(await untilRefreshed(desk, command)).toMatchObject({ code: 0 })
+      .slice(1),
+    ...flags,
+  ]
 }

@@ -32,6 +32,8 @@ export interface Mistake {
   /** Where it differs from the right issuer and client ID. */
   readonly given?: Given
   readonly overSsh?: boolean
+  /** True if `up` asks for the remedy at a terminal. Otherwise it ends with the hint. */
+  readonly isAsked?: boolean
   /** Matches the message. */
   readonly says: RegExp
   readonly remedy: Remedy
@@ -72,22 +74,25 @@ const DEVICE_REFUSALS = [
 export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => [
   {
     name: "a typo in the issuer's path",
+    isAsked: true,
     given: { issuer: `${issuer}/relms/home` },
     says: /no metadata found/,
     remedy: { option: "issuer", set: { issuer } },
   },
   {
     name: "a typo in the issuer's port",
+    isAsked: true,
     given: { issuer: "http://127.0.0.1:1" },
     says: /cannot be reached/,
     remedy: { option: "issuer", set: { issuer } },
   },
   {
     name: "a server without metadata",
+    isAsked: true,
     server: { metadata: null },
     says: /no metadata found/,
     remedy: {
-      option: "tokenEndpoint",
+      option: "{ tokenEndpoint, authorizationEndpoint }",
       set: {
         issuer,
         clientId: CLIENT_ID,
@@ -105,6 +110,7 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "a typo in the client ID, over SSH",
+    isAsked: true,
     server: { client: WITH_DEVICE_GRANT },
     given: { clientId: "my-ap" },
     overSsh: true,
@@ -113,6 +119,7 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "a typo in the client ID, which Django answers with invalid_request",
+    isAsked: true,
     server: {
       client: WITH_DEVICE_GRANT,
       instead: ({ form }) =>
@@ -125,12 +132,14 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "a confidential client without its secret",
+    isAsked: true,
     server: { client: CONFIDENTIAL },
     says: /exchange of the authorization code \(invalid_client\).* without a secret/,
     remedy: RIGHT_SECRET,
   },
   {
     name: "a confidential client without its secret, at Gitea",
+    isAsked: true,
     server: {
       client: CONFIDENTIAL,
       instead: ({ headers }) => !headers.authorization && [400, { error: "unauthorized_client" }],
@@ -140,6 +149,7 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "a confidential client without its secret, over SSH",
+    isAsked: true,
     server: { client: { ...CONFIDENTIAL, ...WITH_DEVICE_GRANT } },
     overSsh: true,
     says: /start of the device flow \(invalid_client\).* without a secret/,
@@ -147,6 +157,7 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "a wrong secret",
+    isAsked: true,
     server: { client: CONFIDENTIAL },
     given: { clientSecret: "an-old-secret" },
     says: /\(invalid_client\).* with a secret/,
@@ -154,6 +165,7 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "a secret for a public client",
+    isAsked: true,
     given: { clientSecret: "an-old-secret" },
     says: /\(invalid_client\).* with a secret/,
     remedy: { option: "provider", set: { issuer, clientId: CLIENT_ID, clientSecret: undefined } },
@@ -242,12 +254,14 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: 'no grant type "Device code", over SSH',
+    isAsked: true,
     overSsh: true,
     says: /start of the device flow \(invalid_request\)/,
     remedy: BROWSER,
   },
   ...DEVICE_REFUSALS.map(([server, isRefused, status, error]): Mistake => ({
     name: `no grant type "Device code", at ${server}`,
+    isAsked: true,
     server: {
       client: WITH_DEVICE_GRANT,
       instead: (request) => isRefused(request) && [status, { error }],
@@ -271,6 +285,7 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "metadata with an http: token endpoint",
+    isAsked: true,
     server: { metadata: { token_endpoint: "http://login.invalid/token" } },
     says: /insecure token endpoint, "http:\/\/login\.invalid\/token"/,
     remedy: ADMINISTRATOR,
@@ -283,6 +298,7 @@ export const mistakesAt = (issuer: string, port: number): readonly Mistake[] => 
   },
   {
     name: "metadata with an internal issuer",
+    isAsked: true,
     server: { metadata: { issuer: "http://keycloak.invalid:8080" } },
     says: /reports that its issuer is "http:\/\/keycloak\.invalid:8080"/,
     remedy: ADMINISTRATOR,

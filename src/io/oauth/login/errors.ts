@@ -28,7 +28,7 @@ import { internalAddressHint, sentences } from "./hints.ts"
 export interface FailingStep {
   /** Completes "at". */
   readonly name: string
-  /** Completes "quorate asked for". */
+  /** Completes "quorate asked". */
   readonly asked: string
   readonly issuer: string
   readonly endpoint: string | undefined
@@ -96,12 +96,12 @@ function refusal(step: FailingStep, error: ServerError): QuorateError {
   // The description goes into the hint, because messages are logged.
   const said = step.hasSecrets ? null : descriptionOf(error)
   if (word === "access_denied") {
-    const hint = `quorate asked for ${step.asked}. If you didn't decline that, ask the provider to allow it for your account.`
+    const hint = `quorate asked ${step.asked}. If you didn't decline that, ask the provider to allow it for your account.`
     return refusedError("DECLINED", "the login was declined at the server", sentences(said, hint))
   }
   if (word === "expired_token") return codeExpiredError(step)
   const { hint, problem } = step.refusal(word)
-  const message = `the server rejected the login at ${step.name} (${word}). quorate asked for ${step.asked}`
+  const message = `the server rejected the login at ${step.name} (${word}). quorate asked ${step.asked}`
   return new QuorateError("LOGIN_FAILED", "refused", message, {
     hint: sentences(said, hint),
     problem,
@@ -124,7 +124,7 @@ function descriptionOf({ error_description: given }: ServerError): string | null
 
 /** The error for a device code that the user didn't enter in time. */
 export function codeExpiredError({ asked, timeoutHint }: FailingStep): QuorateError {
-  const message = `the code of the device flow was not used in time. quorate asked for ${asked}`
+  const message = `the code of the device flow was not used in time. quorate asked ${asked}`
   return retryableError("TIMEOUT", message, timeoutHint ?? "Log in again.")
 }
 

@@ -27,18 +27,18 @@ export type LoginFlow = "browser" | "device"
 
 const CREDENTIAL = { none: "without a secret", secret: "with a secret", key: "with a key" } as const
 
-/** Completes "quorate asked for". */
+/** Completes "quorate asked". */
 export function askedText({ client, credential, scope }: AskedLogin): string {
   const what = scope === null ? "the server's default scope" : `the scope ${quote(scope)}`
-  return `${what} as the client ${quote(shownIfUrl(client.client_id))}, ${CREDENTIAL[credential]}`
+  return `as the client ${quote(shownIfUrl(client.client_id))}, ${CREDENTIAL[credential]}, for ${what}`
 }
 
 export function scopeHint({ defaultScope, scope }: AskedLogin): string {
-  if (scope === null) return "The server may need a scope, such as openid: set one with `scope`."
+  if (scope === null) return "The server may need a scope, such as openid. Set one with `scope`."
   if (scope !== defaultScope)
-    return "Allow this client and user that scope at the provider, or set another with `scope`."
+    return "Allow this client and user that scope at the provider. Or set another with `scope`."
   const other = asksOffline(scope) ? "one without offline_access" : "another"
-  return `quorate has chosen that scope. Allow it for this client and user at the provider, or set ${other} with \`scope\`.`
+  return `quorate has chosen that scope. Allow it for this client and user at the provider. Or set ${other} with \`scope\`.`
 }
 
 export function clientHint({ credential }: AskedLogin): string {
@@ -111,7 +111,7 @@ export function loginPageErrorHint(uri: string, scope: string | null): string {
 
 /** A server behind a reverse proxy may publish the addresses that it has on its own network. */
 export function internalAddressHint(issuer: string, endpoint: string | undefined): string | null {
-  if (endpoint === undefined || URL.parse(endpoint)?.origin === URL.parse(issuer)?.origin)
+  if (typeof endpoint !== "string" || URL.parse(endpoint)?.origin === URL.parse(issuer)?.origin)
     return null
   return `If ${quoteUrl(endpoint)} is an internal address, the server's administrator has to set its public URL.`
 }

@@ -149,7 +149,7 @@ export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OT
   if (url !== undefined && isEndpointAllowedForIssuer(server.issuer, url)) return url
   const name = field.replaceAll("_", " ")
   const other = flowHint(server, OTHER_FLOW[field])
-  if (url === undefined) {
+  if (typeof url !== "string") {
     const hint = other === null ? OWN_LOGIN_HINT : `${other} Or ${OWN_LOGIN_HINT}.`
     throw refusedError("LOGIN_FAILED", `the server has no ${name}`, hint)
   }

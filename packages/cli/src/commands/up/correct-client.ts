@@ -4,6 +4,7 @@
  */
 
 import { omitUndefined } from "#base/defined"
+import { errorCodeOrNull } from "#base/errors"
 import { formatReplayPolicy } from "#oauth/policy"
 import { isSameClient } from "#oauth/provider"
 import { openProfileDirectory } from "#internal/io/machine/profile"
@@ -11,6 +12,7 @@ import { inspectProfile } from "#internal/session/profile/inspect"
 import { openKey, type ProfileRecord } from "#admin/settings"
 import { isUntouched } from "#admin/unused-profile"
 import type { Context } from "../../context.ts"
+import { cliUsageError } from "../../failure.ts"
 import { readSecret } from "../../input.ts"
 import { readProfileSettings } from "../../terminal/reach.ts"
 import { withSession } from "../../with-session.ts"
@@ -18,8 +20,20 @@ import { type InitOptions, SETTINGS_SHARED, setUpClient } from "../login/init.ts
 
 export type SavedProvider = NonNullable<ProfileRecord["provider"]>
 
+const SECRET_OPTION = "--client-secret-file"
+
 export function namesClient({ clientId, clientSecretFile, issuer, scope }: InitOptions): boolean {
   return (issuer ?? clientId ?? clientSecretFile ?? scope) !== undefined
+}
+
+/**
+ * Returns the provider that `up` may correct. Null once there is something to lose, and for an
+ * application's profile, whose client comes from the application's options.
+ */
+export async function correctableProvider(profile: string): Promise<SavedProvider | null> {
+  if (!isUntouched(openProfileDirectory(profile))) return null
+  const { applications = [], provider = null } = (await readProfileSettings(profile)) ?? {}
+  return applications.length === 0 ? provider : null
 }
 
 /** @returns true if the profile was set up again. */
@@ -27,17 +41,23 @@ export async function applyClientOptions(context: Context, options: InitOptions)
   const { output, profile } = context
   const { clientId, clientSecretFile, issuer, scope } = options
   if (!namesClient(options)) return false
-  const isWhole = issuer !== undefined && clientId !== undefined
-  const isFirst = isUntouched(openProfileDirectory(profile))
-  const saved = isWhole || !isFirst ? null : (await readProfileSettings(profile))?.provider
-  if (saved != null) return correctClient(context, saved, options)
-  if ((issuer ?? clientId) !== undefined) {
+  if (issuer !== undefined && clientId !== undefined) {
     const { created, note } = await setUpClient(context, options)
     if (created) output.note(note)
     return created
   }
+  const saved = await correctableProvider(profile)
+  if (saved !== null) return correctClient(context, saved, options)
+  if ((issuer ?? clientId) !== undefined) {
+    throw cliUsageError(
+      `${issuer === undefined ? "--client-id" : "--issuer"} alone corrects only a profile that the CLI has set up, before its first login`,
+      "give both --issuer and --client-id. For a second login, add --account NAME",
+    )
+  }
   if (scope !== undefined)
-    output.note("--scope is only for the first login. To change it: quorate set scope SCOPES")
+    output.note(
+      "--scope isn't used for this profile any more. To change it: quorate set scope SCOPES",
+    )
   if (clientSecretFile !== undefined) await replaceSecret(context, clientSecretFile)
   return false
 }
@@ -59,19 +79,33 @@ export async function correctClient(
   const kept = { issuer: issuer ?? undefined, clientId, scope: scope ?? undefined }
   const options = { ...kept, ...(!isOther && ofServer), ...omitUndefined(change) }
   const withoutSecret = { ...options, clientSecret: undefined, clientAuthentication: undefined }
-  const { created, note } = await setUpClient(
+  const again = await setUpClient(
     context,
     change.clientSecret === "" ? withoutSecret : options,
-  )
-  if (created) context.output.note(note)
+  ).catch((error: unknown) => {
+    const isSame = !isOther && options.clientId === clientId && change.clientSecret !== ""
+    if (isSame && errorCodeOrNull(error) === "HOST_BUSY") return null
+    throw error
+  })
+  if (again?.created !== true) {
+    // A program has the profile open, or `set scope` has replaced the scope that `init` has saved.
+    const file = change.clientSecretFile
+    const secret =
+      file === undefined ? change.clientSecret : readSecret(SECRET_OPTION, file, clientId)
+    const rest = omitUndefined({
+      scope: change.scope === scope ? undefined : change.scope,
+      clientSecret: again === null ? secret : undefined,
+    })
+    if (Object.keys(rest).length > 0)
+      await withSession(context, (session) => session.setProvider(rest))
+    return false
+  }
+  context.output.note(again.note)
   if (isOther && Object.keys(ofServer).length > 0)
     context.output.note(
       "the saved secret, endpoints and replay policy stay with the old issuer, and aren't used",
     )
-  // `setUpClient` compares with the first scope, which `quorate set scope` may have replaced.
-  if (!created && change.scope !== undefined && change.scope !== scope)
-    await withSession(context, (session) => session.setProvider({ scope: change.scope }))
-  return created
+  return true
 }
 
 export function isOtherIssuer({ settings }: SavedProvider, issuer: string): boolean {
@@ -103,7 +137,7 @@ async function replaceSecret(context: Context, file: string): Promise<void> {
       "--client-secret-file isn't used, because this device knows of no secret that it could replace. To start again with another client: quorate reset",
     )
   }
-  const clientSecret = readSecret("--client-secret-file", file, provider.clientId)
+  const clientSecret = readSecret(SECRET_OPTION, file, provider.clientId)
   if (clientSecret === (await readProfileSettings(profile))?.provider?.clientSecret) return
   await withSession(context, (session) => session.setProvider({ clientSecret }))
   output.note(SETTINGS_SHARED)

@@ -8,21 +8,24 @@ import { isQuorateError, quote, type QuorateError, withErrorMessage } from "#bas
 import { shownIfUrl } from "#base/shown-url"
 import { reasonOf } from "#api/describe"
 import { withConnectionHint } from "#http/proxy"
-import { openProfileDirectory } from "#internal/io/machine/profile"
-import { isUntouched } from "#admin/unused-profile"
 import type { Context } from "../../context.ts"
 import { answeredOrNull, askSecret, canAsk } from "../../terminal/confirm.ts"
-import { readProfileSettings } from "../../terminal/reach.ts"
 import {
   afterRefusal,
   gaveUp,
   isDeviceFlowRefusal,
   mayOfferBrowser,
 } from "../login/browser-offer.ts"
+import { hintWordsOf, withHintWords } from "../login/hint-words.ts"
 import type { InitOptions } from "../login/init.ts"
 import { type LoggedIn, logInHere, logInOrOfferBrowser } from "../login/login.ts"
 import { parseServerAddress } from "./choose-service.ts"
-import { correctClient, isOtherIssuer, type SavedProvider } from "./correct-client.ts"
+import {
+  correctableProvider,
+  correctClient,
+  isOtherIssuer,
+  type SavedProvider,
+} from "./correct-client.ts"
 
 interface FirstLoginOptions {
   /**
@@ -37,28 +40,28 @@ interface FirstLoginOptions {
 export async function firstLogin(context: Context, options: FirstLoginOptions): Promise<LoggedIn> {
   try {
     if (options.yes || !canAsk(context.output)) return await logInHere(context, {})
-    if (!isUntouched(openProfileDirectory(context.profile)))
-      return await logInOrOfferBrowser(context, {})
     return await logInWithCorrections(context, options.isRepeated)
   } catch (error) {
-    throw withWayBack(error)
+    throw withHintWords(withWayBack(error), hintWordsOf(context))
   }
 }
 
 async function logInWithCorrections(context: Context, isRepeated: boolean): Promise<LoggedIn> {
   let failure: QuorateError | null = null
+  let browser = false
   for (;;) {
-    const saved = (await readProfileSettings(context.profile))?.provider
-    if (saved == null) return logInOrOfferBrowser(context, {})
-    const next: NextLogin =
+    const saved = await correctableProvider(context.profile)
+    if (saved === null) return logInOrOfferBrowser(context, {})
+    const { change, inBrowserAfter }: NextLogin =
       failure === null
         ? await askBeforeLogin(context, saved, isRepeated)
         : await askAfterFailure(context, saved, failure)
+    // A user who has chosen the browser keeps it after a correction.
+    browser ||= inBrowserAfter !== undefined
     try {
-      if (next.inBrowserAfter !== undefined)
-        return await afterRefusal(next.inBrowserAfter, logInHere(context, { browser: true }))
-      if (next.change !== undefined) await correctClient(context, saved, next.change)
-      return await logInHere(context, {})
+      if (change !== undefined) await correctClient(context, saved, change)
+      const login = logInHere(context, browser ? { browser } : {})
+      return await (inBrowserAfter === undefined ? login : afterRefusal(inBrowserAfter, login))
     } catch (error) {
       if (!isQuorateError(error) || wrongIn(error) === null) throw error
       context.output.fail(error)
