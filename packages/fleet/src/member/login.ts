@@ -1,10 +1,10 @@
 /**
  * One login of a fleet, as a session sees it (`Coordinator`). The whole fleet is one member, and
- * this is one of its processes. This file connects the parts: the log is in `record-log.ts`, and
- * the refresh rules are the same as for every member.
+ * this is one of its processes. This file connects the parts: the log is in `record-log.ts`, the
+ * store's failures are in `store-health.ts`, and the refresh rules are the same as for every member.
  */
 
-import { tryOrNull, isQuorateError, QuorateError } from "#base/errors"
+import { tryOrNull, isQuorateError, type QuorateError } from "#base/errors"
 import { RESPONSE_TIMEOUT_MS } from "#internal/core/refresh/timings"
 import type { TokenTarget } from "#oauth/targets"
 import type { ProviderSettings } from "#oauth/types"
@@ -29,11 +29,9 @@ import type {
   CoordinatorEvent,
   CurrentToken,
 } from "#internal/core/ports/coordinator"
-import { isRefusedWrite } from "../stores/errors.ts"
 import type { StoreRecord } from "../stores/fleet-store.ts"
 import type { TokenEndpoint } from "#internal/core/ports/token-endpoint"
 import { type LoginOwner, LoginRunner } from "#internal/member/login/login-runner"
-import { Confirmation } from "#internal/member/raft/confirmation"
 import { Proposals, type SharedLog } from "#internal/member/raft/proposals"
 import { RefreshPlanner } from "#internal/core/refresh/planner/planner"
 import { refreshPolicyOf } from "#internal/core/refresh/planner/refresh-policy"
@@ -51,14 +49,9 @@ import { fleetStatus, stageInputOf } from "./status.ts"
 import { pause, withTimeoutOrNull } from "#base/wait"
 import { LoginLockRank } from "./lock-order.ts"
 import type { FleetLoginOptions } from "./types.ts"
-import { WriteBackoff } from "./write-backoff.ts"
+import { StoreHealth, storeUnreachable } from "./store-health.ts"
 import type { Clock } from "#internal/core/ports/clock"
 
-/**
- * Read a changed record this many times while the store fails. After that, wait until the store
- * reports that it is back.
- */
-const READS_WHILE_FAILING = 6
 /** How long the start waits for the store, in ms. After that, each caller waits by itself. */
 const START_MS = 5_000
 /**
@@ -83,17 +76,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
   readonly #order: LoginLockRank
   readonly #commands: ReturnType<typeof fleetCommands>
   readonly #readAgain: RecordRereadTimer
-  readonly #backoff: WriteBackoff
+  readonly #health: StoreHealth
   #sequence = 0
-  /** How many proposals are in progress. */
-  #proposing = 0
   #isAskingForLock = false
-  #isReached = false
-  /** True if the planner may propose entries. */
-  #hasLeader = false
-  #readsLeft = 0
-  #trouble: unknown = null
-  #lastRefusal: QuorateError | null = null
   #hasStopped = false
   #closing: Promise<void> | null = null
 
@@ -108,26 +93,25 @@ export class FleetLogin implements Coordinator, LoginOwner {
       log: record,
       stateMachine,
     }))
-    const read = (): Promise<void> => this.#read()
+    const read = (): Promise<void> => this.#health.read()
     this.#order = new LoginLockRank({ ...options, log: record, read })
     this.#worker = new ClaimedRefreshWorker(options.slots, name, record, elsewhere)
     this.#readAgain = new RecordRereadTimer(clock, (why) => {
       // Another process gives notice of its refresh, and the notice is rarely lost. So this read
       // can wait until those of other logins are done.
-      const look = async (): Promise<void> => void (this.#waitsForOther() && (await this.#read()))
+      const look = async (): Promise<void> =>
+        void (this.#waitsForOther() && (await this.#health.read()))
       const isUrgent = why === "now" || why === "away"
-      const done = isUrgent ? this.#read() : options.lockOrder.oneAfterTheOther(look)
+      const done = isUrgent ? this.#health.read() : options.lockOrder.oneAfterTheOther(look)
       void done.then(() => this.#login.decide({ type: "wake" }))
     })
-    this.#backoff = new WriteBackoff({
+    this.#health = new StoreHealth({
       ...options,
-      read,
-      isWriting: () => this.#proposing > 0,
-      changed: () => {
-        this.#storeChanged()
-        // If the store can't be read now, this plans the next read.
-        this.#login.decide({ type: "wake" })
-      },
+      record,
+      readAgain: this.#readAgain,
+      decide: (input) => this.#login.decide(input),
+      changed: () => this.#changed(),
+      failCommands: (error) => this.#proposals.fail(error),
     })
     const endpoint = endpointOfCluster(stateMachine, options.endpoint)
     const proposer = this.#sharedLog()
@@ -142,7 +126,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const rank = (): QueueRank => this.#order.rank(stateMachine.state.pair)
     return new LoginRunner({
       clock,
-      confirm: (withinMs) => this.#confirm(withinMs),
+      confirm: (withinMs) => this.#health.confirm(withinMs),
       crypto,
       endpoint,
       identity,
@@ -228,10 +212,10 @@ export class FleetLogin implements Coordinator, LoginOwner {
         if (entry.type === "lock") lockOrder.lockRequested(verdict.type === "ignored")
         if (verdict.type === "applied") {
           this.#stateMachine.noteLogout(id, entry)
-          this.#backoff.reset()
+          this.#health.written()
         }
         this.#login.applied({ entry, verdict }, true)
-        if (!this.#hasLeader) this.#storeChanged()
+        this.#health.updateLeader()
         this.#proposals.applied(id, verdict)
       },
       ended: (id, result) => {
@@ -239,9 +223,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
         this.#proposals.proposalEnded(id, result)
         this.#changed()
       },
-      reached: () => this.#reached(),
-      failed: (error) => this.#failed(error),
-      writeFailed: (error) => this.#failed(error, true),
+      reached: () => this.#health.reached(),
+      failed: (error) => this.#health.failed(error),
+      writeFailed: (error) => this.#health.failed(error, true),
       putBack: () => log?.info("restored a login that the store had lost"),
     }
   }
@@ -249,13 +233,13 @@ export class FleetLogin implements Coordinator, LoginOwner {
   #commandsTable(endpoint: () => TokenEndpoint | null): ReturnType<typeof fleetCommands> {
     const { clock, send, server } = this.#options
     return fleetCommands({
-      confirm: () => this.#confirm(START_MS),
+      confirm: () => this.#health.confirm(START_MS),
       endpoint,
       isElsewhere: () => {
         const { lock } = this.#stateMachine.state
         return lock !== null && this.#elsewhere.until(lock) > clock.nowMs()
       },
-      isReached: () => this.#hasLeader,
+      isReached: () => this.#health.hasLeader,
       login: this.#login,
       send,
       server,
@@ -270,9 +254,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
    *   password for the store.
    */
   async start(): Promise<void> {
-    await withTimeoutOrNull(this.#options.clock, START_MS, this.#read())
+    await withTimeoutOrNull(this.#options.clock, START_MS, this.#health.read())
     if (this.#log.isMissing) void this.#log.askOthers().then(() => this.#changed())
-    if (isQuorateError(this.#trouble) && this.#trouble.kind !== "retryable") throw this.#trouble
+    this.#health.throwIfPermanent()
     await this.#login.effectRunner.offerFoundPairs()
   }
 
@@ -280,7 +264,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
    * Hands in the response that a killed process left in a slot that this process has taken over.
    */
   async handIn(): Promise<void> {
-    await this.#read()
+    await this.#health.read()
     this.#login.decide({ type: "wake" })
     await this.#login.effectRunner.offerFoundPairs()
   }
@@ -344,7 +328,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   catchUp(): Promise<void> {
-    return this.#read()
+    return this.#health.read()
   }
 
   /** A fleet keeps no previous token that would have to be deleted. */
@@ -374,7 +358,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
    * Called when a process has changed the record, or when notices from the store were interrupted.
    */
   recordChanged(record: StoreRecord | null = null): void {
-    this.#readsLeft = READS_WHILE_FAILING
+    this.#health.recordChanged()
     if (record === null) this.#readAgain.now()
     else void this.#log.receiveRecord(record).catch(() => this.#readAgain.now())
   }
@@ -401,18 +385,9 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return isKnown && this.#login.sender.sentAgoMs(lock) !== null
   }
 
-  /** Why the record can't be read or written. Null if it can. */
-  get #failure(): unknown {
-    return this.#trouble ?? this.#backoff.error
-  }
-
-  /** The store's own error, if the status is due to a write that it has rejected. */
+  /** See {@link StoreHealth.refusal}. */
   get refusal(): QuorateError | null {
-    const failure = this.#failure
-    if (failure !== null) return isRefusedWrite(failure) ? failure : null
-    // The store may accept the record, but not the write that secures a refresh lock.
-    const { lastFailure } = this.#stateMachine.state
-    return lastFailure === this.#lastRefusal?.statusCause ? this.#lastRefusal : null
+    return this.#health.refusal(this.#stateMachine.state.lastFailure)
   }
 
   /** True if the store lacks a new refresh token that the login needs, and so does the disk. */
@@ -435,7 +410,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     while (this.isBusy && clock.nowMs() < untilMs) await pause(clock, 20)
     // If the store has forgotten the login, this process may be the last one that knows it.
     const knowsLogin = !this.#hasStopped && this.#stateMachine.state.pair !== null
-    if (knowsLogin) await withTimeoutOrNull(clock, LAST_READ_MS, this.#read())
+    if (knowsLogin) await withTimeoutOrNull(clock, LAST_READ_MS, this.#health.read())
     this.#stop()
     this.#login.close()
     this.#options.onlyCopy?.closed()
@@ -445,16 +420,16 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#hasStopped = true
     this.#log.close()
     this.#readAgain.stop()
-    this.#backoff.stop()
+    this.#health.stop()
     this.#worker.leave()
   }
 
   async #propose(id: string, entry: LogEntry): Promise<void> {
     // A command proposes its entry again and again, whatever the planner knows.
-    if (this.#backoff.isPausing) return this.#recordHandlers().ended(id, "refused")
-    this.#proposing += 1
-    await (entry.type === "lock" ? this.#askForLock(id, entry) : this.#log.propose(id, entry))
-    this.#proposing -= 1
+    if (this.#health.isPausing) return this.#recordHandlers().ended(id, "refused")
+    await this.#health.whileWriting(() =>
+      entry.type === "lock" ? this.#askForLock(id, entry) : this.#log.propose(id, entry),
+    )
   }
 
   async #askForLock(id: string, entry: EntryOf<"lock">): Promise<void> {
@@ -491,7 +466,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   stop(error: unknown): void {
     if (this.#hasStopped) return
     this.#options.log?.info("a login of the fleet has stopped", { error })
-    this.#trouble = error
+    this.#health.loginFailed(error)
     this.#stop()
     this.#login.end(isQuorateError(error) ? error : undefined)
   }
@@ -501,7 +476,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   }
 
   decided(): void {
-    if (this.#login.planner.needsLeader && !this.#backoff.isPausing) this.#readAgain.later("away")
+    if (this.#login.planner.needsLeader && !this.#health.isPausing) this.#readAgain.later("away")
     else if (this.#waitsForOther()) {
       const isDoubtful = this.#stateMachine.state.lock?.doubt != null
       this.#readAgain.later(isDoubtful ? "doubtful" : "waiting")
@@ -539,68 +514,15 @@ export class FleetLogin implements Coordinator, LoginOwner {
     const { onlyCopy } = this.#options
     if (this.#hasStopped) return
     if (!this.hasOnlyCopy) onlyCopy?.settled()
-    else if (this.#failure !== null) onlyCopy?.held(this.#failure)
-  }
-
-  async #read(): Promise<void> {
-    try {
-      await this.#log.read()
-      this.#readsLeft = 0
-    } catch (error) {
-      this.#failed(error)
-      // Try again, because this process may be the only one that knows what the store has
-      // forgotten.
-      if (this.#readsLeft > 0 && !this.#backoff.isPausing) this.#readAgain.later("away")
-      this.#readsLeft -= 1
-    }
-  }
-
-  /** The store is the quorum of a fleet, and each read brings the whole record. */
-  #confirm(withinMs: number): Promise<Confirmation> {
-    const { clock } = this.#options
-    return Confirmation.ask(clock, async () => {
-      const isReached = this.#read().then(() => this.#isReached)
-      return (await withTimeoutOrNull(clock, withinMs, isReached)) === true
-    })
-  }
-
-  #reached(): void {
-    if (this.#isReached) return
-    this.#isReached = true
-    this.#trouble = null
-    this.#readAgain.somethingChanged()
-    this.#storeChanged()
-  }
-
-  #failed(error: unknown, isWrite: boolean = isRefusedWrite(error)): void {
-    const event = isRefusedWrite(error) ? "the store rejects writes" : "the store is unreachable"
-    if (this.#failure === null) this.#options.log?.info(event, { error })
-    this.#trouble = error
-    if (isRefusedWrite(error)) this.#lastRefusal = error
-    if (isWrite) this.#backoff.failed(error)
-    // Waiting can't fix this error.
-    if (isQuorateError(error) && error.kind !== "retryable") this.#proposals.fail(error)
-    this.#isReached = false
-    this.#storeChanged()
-  }
-
-  /**
-   * Between two attempts to write, the planner acts as without a store: it proposes nothing, and
-   * after a while it gives callers the token that isn't saved yet.
-   */
-  #storeChanged(): void {
-    const hasLeader = this.#isReached && !this.#backoff.isPausing
-    if (hasLeader === this.#hasLeader) return this.#changed()
-    this.#hasLeader = hasLeader
-    this.#login.decide({ type: "leader", leader: hasLeader ? FLEET_MEMBER : null })
-    if (hasLeader) this.#login.decide({ type: "caught-up" })
+    else if (this.#health.failure !== null) onlyCopy?.held(this.#health.failure)
   }
 
   #view(): Parameters<typeof stageInputOf>[0] {
     const { claimant, lastResort, server } = this.#options
     const isInDoubt = this.#stateMachine.state.lock?.doubt != null
     // This reads the journal, which may be closed or broken. A status must not fail.
-    const isHolder = isInDoubt && this.#isReached && tryOrNull(() => this.hasEachRequest) === true
+    const isHolder =
+      isInDoubt && this.#health.isReached && tryOrNull(() => this.hasEachRequest) === true
     return {
       at: this.now(),
       worker: this.#worker.kind,
@@ -608,22 +530,14 @@ export class FleetLogin implements Coordinator, LoginOwner {
       hasStopped: this.#hasStopped && this.#closing === null,
       host: claimant.host,
       isThere: () => true,
-      isReached: this.#isReached && this.#backoff.error === null,
+      isReached: this.#health.isHealthy,
       isRead: this.#log.isRead && !this.#log.isAskingOthers,
       // If the request was another process's, that process goes on.
       lastResort: lastResort ?? (({ replaces }) => replaces === null),
       planner: this.#login.planner,
       server,
       stateMachine: this.#stateMachine,
-      trouble: this.#failure,
+      trouble: this.#health.failure,
     }
   }
-}
-
-function storeUnreachable(): QuorateError {
-  const message = "the store that keeps the login did not respond within 30 s"
-  return new QuorateError("STORE_UNREACHABLE", "retryable", message, {
-    hint: "check the store and the network",
-    statusCause: "store_unreachable",
-  })
 }
