@@ -1,5 +1,5 @@
-// Real stores that answer reads but reject writes. The backoff and the end of a process are tested
-// in packages/fleet/test.
+// Real stores that answer reads but reject writes. The backoff is tested in packages/fleet/test,
+// and the end of a process in short-jobs.test.ts.
 
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -175,9 +175,10 @@ test.each(STORES)("%s gets the new token later, after a warning", async (_, word
   cli.server.knobs.delayAfterCommitMs = 0
 
   await vi.waitFor(() => expect(warn).toHaveBeenCalled(), 30_000)
+  const unsaved = await session.getToken({ mode: "force", timeoutMs: 100 })
+  expect([unsaved.generation, (await refreshing).generation]).toEqual([2, 2])
   expect(await failureOf(session)).toContain("this process has the only copy of the new token")
   await store.refuse(false)
-  expect((await refreshing).generation).toBe(2)
   await session.close()
   expect(warn.mock.calls).toEqual([
     [expect.stringMatching(words), { code: "QUORATE_UNSAVED_TOKEN" }],

@@ -15,7 +15,7 @@ import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import { withPlaintextKeyring } from "../../../packages/fleet/src/member/fleet-key.ts"
 import { FleetLogin } from "../../../packages/fleet/src/member/login.ts"
 import { type WorkerSlot, createSlots } from "../../../packages/fleet/src/member/worker-slots.ts"
-import type { OnlyCopyWarning } from "../../../packages/fleet/src/member/types.ts"
+import type { OnlyCopyGuard } from "../../../packages/fleet/src/member/types.ts"
 import { LockContentionTracker } from "../../../packages/fleet/src/member/lock-order.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
 import type { FleetStore } from "../../../packages/fleet/src/stores/fleet-store.ts"
@@ -55,7 +55,7 @@ export interface FleetWorldOptions {
   readonly isCareless?: boolean | undefined
   readonly watch?: SendingWatch<Directory> | undefined
   /** Receives the warnings of all processes. */
-  readonly onlyCopy?: OnlyCopyWarning | undefined
+  readonly onlyCopy?: OnlyCopyGuard | undefined
 }
 
 /** Faults between the processes and the store. The shares are from 0 to 1. */

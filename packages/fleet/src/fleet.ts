@@ -33,7 +33,7 @@ import { ServerClock } from "#internal/member/time/server-clock"
 import type { FleetStore } from "./stores/fleet-store.ts"
 import type { Log } from "#internal/core/ports/log"
 import type { FleetSettings } from "./wire/options.ts"
-import { onlyCopyWarning } from "./only-copies.ts"
+import { onlyCopyGuard } from "./only-copies.ts"
 import { openSpoolSlots, type SpoolSlots } from "./spool.ts"
 
 const HOST_LENGTH_MAX = 64
@@ -128,9 +128,9 @@ export class Fleet {
     return this.log && withFields(this.log, { account })
   }
 
-  /** See {@link FleetLogin.hasOnlyCopy}. */
+  /** True if the account's login is lost if this process ends now. */
   hasOnlyCopy(account: string): boolean {
-    return this.#logins.get(nameInStore(account))?.hasOnlyCopy === true
+    return this.#logins.get(nameInStore(account))?.unsavedPair.isOnlyCopy === true
   }
 
   /** Called when the account's session was closed. */
@@ -185,7 +185,7 @@ export class Fleet {
     invariant(!this.#logins.has(name), "the account is already open")
     const shown = account ?? `#${name.slice(0, NAME_SHOWN)}`
     const log = this.logFor(shown)
-    const onlyCopy = onlyCopyWarning(`the account ${quote(shown)}`, log)
+    const onlyCopy = onlyCopyGuard(`the account ${quote(shown)}`, log)
     const login = new FleetLogin({ ...this.#parts, name, log, onlyCopy })
     this.#logins.set(name, login)
     return login

@@ -1,20 +1,23 @@
 /**
- * Warns that this process has the only copy of a new refresh token: once when the store fails to
- * save it, and again if its session or the process ends before the store has.
+ * Guards the only copy of a new refresh token. Keeps the process alive while the store lacks it.
+ * Warns once when the store fails to save it, and again if its session or the process ends before
+ * the store has.
  */
 
 import { writeSync } from "node:fs"
 
 import { isQuorateError, tryOrNull } from "#base/errors"
 import type { Log } from "#internal/core/ports/log"
-import type { OnlyCopyWarning } from "./member/types.ts"
+import type { OnlyCopyGuard } from "./member/types.ts"
 
 const CODE = "QUORATE_UNSAVED_TOKEN"
+/** How long an only copy keeps the process alive, in ms. `close()` waits as long. */
+const ALIVE_MS = 120_000
 const SPOOL =
   "To keep such a token on the disk, set the option `spool` (QUORATE_SPOOL for the CLI)."
 
 /** The warnings to print if the process ends now. */
-const atExit = new Map<OnlyCopyWarning, string>()
+const atExit = new Map<OnlyCopyGuard, string>()
 
 /** Node prints warnings asynchronously, which is too late here. */
 function warnAtExit(): void {
@@ -22,15 +25,20 @@ function warnAtExit(): void {
 }
 
 /** @param account the name that the warnings use for the login. */
-export function onlyCopyWarning(account: string, log: Log | null): OnlyCopyWarning {
+export function onlyCopyGuard(account: string, log: Log | null): OnlyCopyGuard {
   const token = `the only copy of the new token of ${account}`
-  const warning: OnlyCopyWarning = {
+  let alive: NodeJS.Timeout | undefined
+  const guard: OnlyCopyGuard = {
+    received() {
+      alive ??= setTimeout(() => {}, ALIVE_MS)
+    },
     held(error) {
-      const isNew = !atExit.has(warning)
+      guard.received()
+      const isNew = !atExit.has(guard)
       const why = `The store has not saved it: ${reasonOf(error)} ${SPOOL}`
       if (atExit.size === 0) process.on("exit", warnAtExit)
       atExit.set(
-        warning,
+        guard,
         `quorate: this process is discarding ${token}, so you may have to log in again. ${why}`,
       )
       if (!isNew) return
@@ -41,18 +49,21 @@ export function onlyCopyWarning(account: string, log: Log | null): OnlyCopyWarni
       )
     },
     settled() {
-      if (atExit.delete(warning) && atExit.size === 0) process.off("exit", warnAtExit)
+      clearTimeout(alive)
+      alive = undefined
+      if (atExit.delete(guard) && atExit.size === 0) process.off("exit", warnAtExit)
     },
     closed() {
-      const text = atExit.get(warning)
+      clearTimeout(alive)
+      const text = atExit.get(guard)
       if (text === undefined) return
       log?.info("closed with the only copy of the new token")
       process.emitWarning(text, { code: CODE })
       // The application may exit before Node has printed that.
-      process.nextTick(() => warning.settled())
+      process.nextTick(() => guard.settled())
     },
   }
-  return warning
+  return guard
 }
 
 function reasonOf(error: unknown): string {

@@ -94,6 +94,7 @@ export async function sessionOf(
     sharedSecret: () => coordinator.clientSecret(),
     ...(canRecoverFrom && { canRecoverFrom }),
     explain: (error) => withStoreWords(error, coordinator),
+    withholding: coordinator.unsavedPair,
     invite: rejectDeviceCommand,
     closes,
     release,
@@ -104,11 +105,12 @@ const ONLY_COPY =
   "this process has the only copy of the new token, and keeps trying to save it, so don't stop it"
 
 /** Adds what the status has no field for to the error of a caller that has waited in vain. */
-function withStoreWords(error: QuorateError, { hasOnlyCopy, refusal }: FleetLogin): QuorateError {
+function withStoreWords(error: QuorateError, { refusal, unsavedPair }: FleetLogin): QuorateError {
+  const { isOnlyCopy } = unsavedPair
   if (error.kind !== "retryable" || error.code === "CLOSED") return error
-  if (refusal === null && !hasOnlyCopy) return error
+  if (refusal === null && !isOnlyCopy) return error
   const message = refusal === null ? error.message : `${error.message}: ${refusal.message}`
-  const hints = [hasOnlyCopy && ONLY_COPY, (refusal ?? error).hint]
+  const hints = [isOnlyCopy && ONLY_COPY, (refusal ?? error).hint]
   return withErrorMessage(error, message, hints.filter(Boolean).join("; "))
 }
 

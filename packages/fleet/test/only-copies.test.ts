@@ -17,27 +17,36 @@ const IDLE_MS = 600_000
 test.each([
   ["has nothing left to do", "", 1],
   ["exits", "process.exit()", 1],
-  ["closes the session", "warning.closed()", 1],
-  ["closes the session and exits at once", "warning.closed(); process.exit()", 1],
-  ["has saved the token", "warning.settled(); warning.closed()", 0],
+  ["closes the session", "guard.closed()", 1],
+  ["closes the session and exits at once", "guard.closed(); process.exit()", 1],
+  ["has saved the token", "guard.settled(); guard.closed()", 0],
 ])("a process that %s warns as often as it loses a token", { tags: ["long"] }, (_, end, count) => {
+  // The guard's timer must run out in the first case, and must not be waited for in the others.
+  const speed = end === "" ? 1_000 : 0.001
   const source = `
-    import { onlyCopyWarning } from ${JSON.stringify(new URL("../src/only-copies.ts", import.meta.url))}
-    const warning = onlyCopyWarning("billing", null)
-    warning.held(new Error("a secret"))
-    warning.held(new Error("a secret"))
+    import { onlyCopyGuard } from ${JSON.stringify(new URL("../src/only-copies.ts", import.meta.url))}
+    const { setTimeout: later } = globalThis
+    globalThis.setTimeout = (fire, ms) => later(fire, ms / ${speed})
+    const guard = onlyCopyGuard("billing", null)
+    guard.held(new Error("a secret"))
+    guard.held(new Error("a secret"))
     await new Promise(setImmediate)
     ${end}`
   const args = ["--conditions=quorate-source", "--input-type=module", "--eval", source]
 
-  const { stderr } = spawnSync(process.execPath, args, { encoding: "utf8" })
+  const { status, stderr } = spawnSync(process.execPath, args, {
+    encoding: "utf8",
+    timeout: 60_000,
+  })
 
+  expect(status).toBe(0)
   expect(stderr.match(/has the only copy of the new token of billing/g)).toHaveLength(1)
   expect(stderr.match(/is discarding the only copy .*`spool`/g) ?? []).toHaveLength(count)
   expect(stderr).not.toContain("secret")
 })
 
-test("an unused account stays open while it has the only copy", { tags: ["long"] }, async () => {
+/** The store begins to reject writes during the refresh of a caller that is still waiting. */
+async function withOnlyCopy() {
   const as = await server()
   const provider = { issuer: as.issuer, clientId: as.clientId, replayPolicy: "strict" }
   const given = { cluster: { redis: "redis://127.0.0.1:1" }, key: "env:NOT_READ", provider }
@@ -48,7 +57,7 @@ test("an unused account stays open while it has the only copy", { tags: ["long"]
   await first.close()
   const accounts = new OpenAccounts(fleet)
   onTestFinished(() => (vi.restoreAllMocks(), accounts.close()))
-  vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
   const timer = vi.spyOn(systemClock, "timer")
   as.knobs.delayAfterCommitMs = Infinity
   const caller = new AbortController()
@@ -56,7 +65,20 @@ test("an unused account stays open while it has the only copy", { tags: ["long"]
   await vi.waitFor(() => expect(as.counters().posts).toBe(1))
   vi.spyOn(store, "swap").mockRejectedValue(storeError("STORE_UNUSABLE", "the store is full"))
   as.knobs.delayAfterCommitMs = 0
-  await vi.waitFor(() => expect(fleet.hasOnlyCopy("billing")).toBe(true))
+  await vi.waitFor(() => expect(warn).toHaveBeenCalled())
+  return { accounts, call, caller, first, timer }
+}
+
+test("a caller gets the unsaved token at its timeout", { tags: ["long"] }, async () => {
+  const { accounts, call } = await withOnlyCopy()
+
+  const token = await accounts.getToken("billing", { mode: "force", timeoutMs: 10 })
+
+  expect([token.generation, (await call).generation]).toEqual([2, 2])
+})
+
+test("an unused account stays open while it has the only copy", { tags: ["long"] }, async () => {
+  const { call, caller, first, timer } = await withOnlyCopy()
   timer.mockClear()
   caller.abort()
   await call.catch(() => {})

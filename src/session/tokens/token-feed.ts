@@ -30,7 +30,7 @@ import {
   isSameToken,
   mayHaveStaleToken,
 } from "./token-match.ts"
-import { TokenWait } from "./token-wait.ts"
+import { TokenWait, type Withholding } from "./token-wait.ts"
 import type { GetTokenOptions } from "../types.ts"
 
 /** How many access tokens a session remembers, to recognize an outdated one in `rejected`. */
@@ -48,6 +48,8 @@ export interface FeedParts {
   readonly canRecoverFrom?: (cause: string) => boolean
   /** Returns true if this device refreshes the shared login even without a quorum. */
   readonly refreshesWithoutQuorum?: () => boolean
+  /** Only a fleet withholds tokens. */
+  readonly withholding?: Withholding
   /** Learns that a caller has stopped waiting. Absent if this program has no profile. */
   readonly fallback?: { gaveUp(): void }
 }
@@ -153,7 +155,7 @@ export class TokenFeed {
   ): Promise<CurrentToken> {
     const { failFast, signal, target, timeoutMs } = call
     const { clock, coordinator, canRecoverFrom = () => false } = this.#parts
-    const { refreshesWithoutQuorum = () => false } = this.#parts
+    const { refreshesWithoutQuorum = () => false, withholding } = this.#parts
     // Two tokens may come at the same moment. The first one ended the wait, so the second is
     // already here.
     const newest = this.current(target)
@@ -161,7 +163,7 @@ export class TokenFeed {
     const status = (): ClusterStatus => coordinator.status()
     const best = (): CurrentToken | null => this.#bestInsteadOfNext(seen, call, force)
     const own = { best, clock, force, canRecoverFrom, refreshesWithoutQuorum, seen, status, target }
-    const wait = new TokenWait({ ...own, failFast, signal, timeoutMs })
+    const wait = new TokenWait({ ...own, failFast, signal, timeoutMs, withholding })
     this.#waits.add(wait)
     const isRefused = seen !== null && isRejected(seen.accessToken, call.rejected)
     const wanted = { target, ...(!isRefused && { keepsToken: true }) }

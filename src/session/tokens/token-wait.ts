@@ -45,6 +45,13 @@ const PAUSE_MS_MAX = 2_000
  */
 const ELECTION_ROUNDS = 3
 
+/** A back end that keeps a new token from callers for as long as they can wait. */
+export interface Withholding {
+  readonly isWithheld: boolean
+  /** Returns a function for the end of this wait, which announces a withheld token at once. */
+  waitBegins(): () => void
+}
+
 interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> {
   readonly timeoutMs: number
   readonly clock: Clock
@@ -63,6 +70,7 @@ interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> 
   readonly canRecoverFrom: (cause: string) => boolean
   /** Returns true if this device refreshes the shared login even without a quorum. */
   readonly refreshesWithoutQuorum: () => boolean
+  readonly withholding?: Withholding | undefined
 }
 
 export class TokenWait {
@@ -70,6 +78,7 @@ export class TokenWait {
   readonly #options: TokenWaitOptions
   readonly #untilMs: number
   readonly #cancelTimeout: () => void
+  readonly #releaseWithheld: (() => void) | undefined
   readonly #onAbort = (): void => this.fail(this.#options.signal?.reason)
   #resolve: (token: CurrentToken) => void = () => {}
   #reject: (error: unknown) => void = () => {}
@@ -90,9 +99,11 @@ export class TokenWait {
     })
     const { clock, signal, status, timeoutMs } = options
     this.#untilMs = clock.wallMs() + timeoutMs
-    this.#cancelTimeout = clock.timer(clock.nowMs() + timeoutMs, () =>
-      this.fail(timedOut(status())),
-    )
+    this.#releaseWithheld = options.withholding?.waitBegins()
+    this.#cancelTimeout = clock.timer(clock.nowMs() + timeoutMs, () => {
+      this.#releaseWithheld?.()
+      if (!this.#isOver) this.fail(timedOut(status()))
+    })
     signal?.addEventListener("abort", this.#onAbort, { once: true })
     this.#lookAfter(OLD_PROBLEM_MS)
     if (options.failFast === true) this.#limitQuorumSearch()
@@ -181,10 +192,11 @@ export class TokenWait {
 
   /** Without a quorum no attempt starts, so the search for one counts as the single attempt. */
   #limitQuorumSearch(failedRounds = 0): void {
-    const { clock, refreshesWithoutQuorum, status } = this.#options
+    const { clock, refreshesWithoutQuorum, status, withholding } = this.#options
     this.#cancelSearch = clock.timer(clock.nowMs() + QUORUM_SEARCH_MS, () => {
       const now = status()
       if (needsLoginFirst(now)) return this.fail(loginRequired(now))
+      if (withholding?.isWithheld === true) return this.#limitQuorumSearch()
       const hasFallback =
         now.standby === "ready" || now.standby === "active" || refreshesWithoutQuorum()
       const failed = now.quorum || now.storageWitness === "ok" ? 0 : failedRounds + 1
@@ -200,6 +212,8 @@ export class TokenWait {
     this.#cancelLook()
     this.#cancelSearch()
     this.#options.signal?.removeEventListener("abort", this.#onAbort)
+    // A wait may end while the back end announces something, so this must not call it now.
+    if (this.#releaseWithheld !== undefined) queueMicrotask(this.#releaseWithheld)
   }
 
   #canRecoverFrom(cause: string | null): boolean {

@@ -50,6 +50,7 @@ import { pause, withTimeoutOrNull } from "#base/wait"
 import { LoginLockRank } from "./lock-order.ts"
 import type { FleetLoginOptions } from "./types.ts"
 import { StoreHealth, storeUnreachable } from "./store-health.ts"
+import { UnsavedPair } from "./unsaved-pair.ts"
 import type { Clock } from "#internal/core/ports/clock"
 
 /** How long the start waits for the store, in ms. After that, each caller waits by itself. */
@@ -66,6 +67,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   readonly isRemoved = false
   /** Each read brings the whole record. */
   readonly isCatchingUp = false
+  readonly unsavedPair: UnsavedPair
   readonly #options: FleetLoginOptions
   readonly #stateMachine: StateMachine
   readonly #log: RecordLog
@@ -110,6 +112,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
       record,
       readAgain: this.#readAgain,
       decide: (input) => this.#login.decide(input),
+      isWithholding: () => this.unsavedPair.isWithheld,
       changed: () => this.#changed(),
       failCommands: (error) => this.#proposals.fail(error),
     })
@@ -118,6 +121,14 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#proposals = new Proposals(clock, proposer, () => this.refusal ?? storeUnreachable())
     this.#login = this.#loginRunner(endpoint, proposer)
     this.#commands = this.#commandsTable(endpoint)
+    this.unsavedPair = new UnsavedPair({
+      ...options,
+      record,
+      health: this.#health,
+      planner: this.#login.planner,
+      stateMachine,
+      isBusy: () => this.isBusy,
+    })
   }
 
   #loginRunner(endpoint: () => TokenEndpoint | null, proposer: SharedLog): LoginRunner {
@@ -215,7 +226,6 @@ export class FleetLogin implements Coordinator, LoginOwner {
           this.#health.written()
         }
         this.#login.applied({ entry, verdict }, true)
-        this.#health.updateLeader()
         this.#proposals.applied(id, verdict)
       },
       ended: (id, result) => {
@@ -390,12 +400,6 @@ export class FleetLogin implements Coordinator, LoginOwner {
     return this.#health.refusal(this.#stateMachine.state.lastFailure)
   }
 
-  /** True if the store lacks a new refresh token that the login needs, and so does the disk. */
-  get hasOnlyCopy(): boolean {
-    if (!this.#login.planner.hasUncommittedResult || this.#log.claim?.spool != null) return false
-    return this.#stateMachine.planned().provider?.settings.replayPolicy.type !== "multi-use"
-  }
-
   /**
    * True if the request in progress left from this process, and not from one whose journal it has
    * taken over.
@@ -407,13 +411,13 @@ export class FleetLogin implements Coordinator, LoginOwner {
   async #close(): Promise<void> {
     const { clock } = this.#options
     const untilMs = clock.nowMs() + LAST_ANSWER_MS
-    while (this.isBusy && clock.nowMs() < untilMs) await pause(clock, 20)
+    const isNeeded = (): boolean => this.isBusy || this.unsavedPair.isOnlyCopy
+    while (isNeeded() && clock.nowMs() < untilMs) await pause(clock, 20)
     // If the store has forgotten the login, this process may be the last one that knows it.
     const knowsLogin = !this.#hasStopped && this.#stateMachine.state.pair !== null
     if (knowsLogin) await withTimeoutOrNull(clock, LAST_READ_MS, this.#health.read())
     this.#stop()
     this.#login.close()
-    this.#options.onlyCopy?.closed()
   }
 
   #stop(): void {
@@ -421,11 +425,12 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#log.close()
     this.#readAgain.stop()
     this.#health.stop()
+    this.unsavedPair.stop()
     this.#worker.leave()
   }
 
   async #propose(id: string, entry: LogEntry): Promise<void> {
-    // A command proposes its entry again and again, whatever the planner knows.
+    // A command proposes its entry again and again, and so does the planner with a withheld pair.
     if (this.#health.isPausing) return this.#recordHandlers().ended(id, "refused")
     await this.#health.whileWriting(() =>
       entry.type === "lock" ? this.#askForLock(id, entry) : this.#log.propose(id, entry),
@@ -498,6 +503,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
   /** Called after each change of the state, no matter which process made it. */
   #changed(): void {
     const { targets } = this.#login
+    this.#health.updateLeader()
     this.#proposals.progress()
     targets.stateChanged()
     if (this.#login.pairChanged()) {
@@ -506,15 +512,8 @@ export class FleetLogin implements Coordinator, LoginOwner {
       this.#login.journalCleanup.forgetHistory()
     }
     if (!this.#isSending && !this.#isAskingForLock) this.#worker.leave()
-    this.#reportOnlyCopy()
+    this.unsavedPair.update()
     this.#login.updateStage()
-  }
-
-  #reportOnlyCopy(): void {
-    const { onlyCopy } = this.#options
-    if (this.#hasStopped) return
-    if (!this.hasOnlyCopy) onlyCopy?.settled()
-    else if (this.#health.failure !== null) onlyCopy?.held(this.#health.failure)
   }
 
   #view(): Parameters<typeof stageInputOf>[0] {

@@ -25,7 +25,9 @@ interface StoreHealthOptions extends Pick<FleetParts, "clock" | "log" | "random"
   readonly record: Pick<RecordLog, "read">
   readonly readAgain: RecordRereadTimer
   readonly decide: (input: PlannerInput) => void
-  /** The status may have changed, although the planner hasn't run. */
+  /** True while callers must not get a pair that the store lacks. */
+  readonly isWithholding: () => boolean
+  /** The store's health has changed. The login then calls {@link StoreHealth.updateLeader}. */
   readonly changed: () => void
   /** Ends the commands in progress with an error that waiting can't fix. */
   readonly failCommands: (error: QuorateError) => void
@@ -40,6 +42,7 @@ export class StoreHealth {
   readonly #backoff: WriteBackoff
   #writesInProgress = 0
   #readsLeft = 0
+  #answersReads = false
   #trouble: unknown = null
   #lastRefusal: QuorateError | null = null
 
@@ -50,7 +53,7 @@ export class StoreHealth {
       read: () => this.read(),
       isWriting: () => this.#writesInProgress > 0,
       changed: () => {
-        this.#report()
+        options.changed()
         // If the store can't be read now, this plans the next read.
         options.decide({ type: "wake" })
       },
@@ -65,6 +68,11 @@ export class StoreHealth {
   /** True if the store responds, and no failed write waits to be repeated. */
   get isHealthy(): boolean {
     return this.isReached && this.#backoff.error === null
+  }
+
+  /** True if the last write has failed, although the store answers reads. */
+  get failsOnlyWrites(): boolean {
+    return this.#answersReads && this.#backoff.error !== null
   }
 
   /** True between two attempts to write. */
@@ -127,9 +135,10 @@ export class StoreHealth {
   reached(): void {
     if (this.isReached) return
     this.isReached = true
+    this.#answersReads = true
     this.#trouble = null
     this.#options.readAgain.somethingChanged()
-    this.#report()
+    this.#options.changed()
   }
 
   /** Ends the backoff. The planner learns that with the next {@link updateLeader}. */
@@ -145,7 +154,8 @@ export class StoreHealth {
     if (isWrite) this.#backoff.failed(error)
     if (isPermanent(error)) this.#options.failCommands(error)
     this.isReached = false
-    this.#report()
+    this.#answersReads = isWrite
+    this.#options.changed()
   }
 
   /** The login has stopped because of this error. */
@@ -155,24 +165,26 @@ export class StoreHealth {
 
   /**
    * Between two attempts to write, the planner acts as without a store: it proposes nothing, and
-   * after a while it gives callers the token that isn't saved yet.
+   * after a while it gives callers the pair that isn't saved yet. To withhold that pair, the planner
+   * keeps its leader, and the login rejects its proposals until the pause is over.
    */
   updateLeader(): void {
-    const { decide } = this.#options
-    const hasLeader = this.isReached && !this.isPausing
+    const { decide, isWithholding } = this.#options
+    const hasLeader = (this.isReached && !this.isPausing) || isWithholding()
     if (hasLeader === this.hasLeader) return
     this.hasLeader = hasLeader
     decide({ type: "leader", leader: hasLeader ? FLEET_MEMBER : null })
     if (hasLeader) decide({ type: "caught-up" })
   }
 
-  stop(): void {
-    this.#backoff.stop()
+  /** Gives callers the pair that isn't saved yet, at once. */
+  actAlone(): void {
+    this.hasLeader = false
+    this.#options.decide({ type: "leader", leader: null, isAlone: true })
   }
 
-  #report(): void {
-    this.updateLeader()
-    this.#options.changed()
+  stop(): void {
+    this.#backoff.stop()
   }
 }
 

@@ -27,6 +27,7 @@ const CAUSES = ["store_refused", "store_unreachable"] as const
 /** The store fails while process 0 waits for the server's response. */
 async function failedInRefresh(cause: keyof typeof FAULTS, options: Partial<FleetWorldOptions>) {
   const onlyCopy = {
+    received: vi.fn<() => void>(),
     held: vi.fn<() => void>(),
     settled: vi.fn<() => void>(),
     closed: vi.fn<() => void>(),
@@ -137,7 +138,7 @@ test("the new token is saved after the full store was unreachable too", async ()
   fleet.process(0).reaches = true
   await fleet.runFor(10_000)
 
-  expect(fleet.login(0).hasOnlyCopy).toBe(false)
+  expect(fleet.login(0).unsavedPair.isOnlyCopy).toBe(false)
 })
 
 test("a command outlasts a short rejection", async () => {

@@ -127,6 +127,11 @@ export class LocalFallbackRefresh {
     this.#isAllowedOnce = false
   }
 
+  /** A member without a leader counts as partitioned from now on. */
+  skipElection(): void {
+    if (this.#sinceMs !== null) this.#sinceMs = -Infinity
+  }
+
   /**
    * Resets the backoff between polls, because a caller needs a token now or another member may have
    * a newer pair.

@@ -38,7 +38,8 @@ export type PlannerInput =
    * the current refresh lock and got no response.
    */
   | { readonly type: "followed"; readonly state: ClusterState; readonly ours: boolean }
-  | { readonly type: "leader"; readonly leader: MemberId | null }
+  /** With `isAlone`, this member counts as partitioned at once, without waiting for an election. */
+  | { readonly type: "leader"; readonly leader: MemberId | null; readonly isAlone?: true }
   | { readonly type: "message"; readonly from: MemberId; readonly message: PeerMessage }
   /**
    * A caller needs a newer pair than the one that is named here. `force` is true if the user

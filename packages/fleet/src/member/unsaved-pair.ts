@@ -1,0 +1,98 @@
+/**
+ * A pair that this process has received, and that neither the store nor a spool has. Decides when
+ * it is the only copy of the login, and for how long callers don't get it.
+ *
+ * A job may exit as soon as it has a token. So while the store responds but fails to save the pair,
+ * callers wait for the next write. They get the unsaved pair as soon as one of them stops waiting.
+ */
+
+import type { RefreshPlanner } from "#internal/core/refresh/planner/planner"
+import type { StateMachine } from "#internal/member/state/state-machine"
+import type { Withholding } from "#internal/session/tokens/token-wait"
+import type { RecordLog } from "./record-log.ts"
+import type { StoreHealth } from "./store-health.ts"
+import type { FleetLoginOptions } from "./types.ts"
+
+/**
+ * If no call waits, withhold the pair for this long, in ms. `peekToken` and subscribers have no
+ * timeout of their own, so they get the default of `getToken`.
+ */
+const UNAWAITED_MS = 30_000
+
+interface UnsavedPairOptions extends Pick<FleetLoginOptions, "clock" | "onlyCopy"> {
+  readonly record: Pick<RecordLog, "claim">
+  readonly health: Pick<StoreHealth, "actAlone" | "failsOnlyWrites" | "failure">
+  readonly planner: Pick<RefreshPlanner, "hasUncommittedResult" | "uncommittedPair">
+  readonly stateMachine: Pick<StateMachine, "planned">
+  /** True if the record's refresh lock waits for a response that only this process can commit. */
+  readonly isBusy: () => boolean
+}
+
+export class UnsavedPair implements Withholding {
+  readonly #options: UnsavedPairOptions
+  readonly #waits = new Set<object>()
+  #cancelTimer: (() => void) | null = null
+  #isStopped = false
+
+  constructor(options: UnsavedPairOptions) {
+    this.#options = options
+  }
+
+  /** True if the login is lost if this process ends now. */
+  get isOnlyCopy(): boolean {
+    const { stateMachine } = this.#options
+    return (
+      this.#exists && stateMachine.planned().provider?.settings.replayPolicy.type !== "multi-use"
+    )
+  }
+
+  get isWithheld(): boolean {
+    const { health, isBusy, planner } = this.#options
+    if (!health.failsOnlyWrites || planner.uncommittedPair !== null) return false
+    // A reusable refresh token isn't lost, but the other processes would wait for the open lock.
+    return this.isOnlyCopy || (this.#exists && isBusy())
+  }
+
+  waitBegins(): () => void {
+    const wait = {}
+    this.#waits.add(wait)
+    return () => {
+      if (this.#waits.delete(wait)) this.#release()
+    }
+  }
+
+  /** Called after each change of the planner or of the store's health. */
+  update(): void {
+    const { clock, health, onlyCopy } = this.#options
+    if (this.#isStopped) return
+    if (!this.isOnlyCopy) onlyCopy?.settled()
+    else if (health.failure === null) onlyCopy?.received()
+    else onlyCopy?.held(health.failure)
+    if (!this.isWithheld) return this.#stopTimer()
+    this.#cancelTimer ??= clock.timer(clock.nowMs() + UNAWAITED_MS, () => {
+      if (this.#waits.size === 0) this.#release()
+    })
+  }
+
+  /** This process will write nothing more, so an only copy is lost. */
+  stop(): void {
+    if (this.#isStopped) return
+    this.#isStopped = true
+    this.#stopTimer()
+    this.#options.onlyCopy?.closed()
+  }
+
+  get #exists(): boolean {
+    const { planner, record } = this.#options
+    return !this.#isStopped && planner.hasUncommittedResult && record.claim?.spool == null
+  }
+
+  #release(): void {
+    if (this.isWithheld) this.#options.health.actAlone()
+  }
+
+  #stopTimer(): void {
+    this.#cancelTimer?.()
+    this.#cancelTimer = null
+  }
+}

@@ -1,0 +1,13 @@
+// @module-tag long
+
+import { testShortJobs } from "./short-jobs.ts"
+import { EtcdStandIn } from "./stores/etcd-stand-in.ts"
+
+testShortJobs(async () => {
+  const etcd = await EtcdStandIn.start()
+  return {
+    cluster: { etcd: etcd.url },
+    rejectWrites: (isOn) => (etcd.isFull = isOn),
+    beAway: (isOn) => (etcd.isAway = isOn),
+  }
+})
