@@ -102,6 +102,6 @@ export class Directory {
   }
 }
 
-function isEmpty(worker: RefreshWorker): boolean {
+export function isEmpty(worker: RefreshWorker): boolean {
   return worker.sends(NO_ATTEMPT) !== null && worker.kept().length === 0
 }

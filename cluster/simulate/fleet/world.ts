@@ -9,12 +9,18 @@ import { setImmediate as settled } from "node:timers/promises"
 
 import { storeError } from "../../../src/core/base/errors.ts"
 import { randomBetween, type Random } from "../../../src/core/base/random.ts"
+import { pause } from "../../../src/core/base/wait.ts"
 import type { ReplayPolicy } from "../../../src/core/oauth/types.ts"
 import type { FleetSettings } from "../../../packages/fleet/src/wire/options.ts"
 import { atRest } from "../../../src/io/crypto/at-rest.ts"
 import { withPlaintextKeyring } from "../../../packages/fleet/src/member/fleet-key.ts"
+import { emptyLeftSlot, KEEP_MS } from "../../../packages/fleet/src/member/left-slot.ts"
 import { FleetLogin } from "../../../packages/fleet/src/member/login.ts"
-import { type WorkerSlot, createSlots } from "../../../packages/fleet/src/member/worker-slots.ts"
+import {
+  type WorkerSlot,
+  type WorkerSlots,
+  createSlots,
+} from "../../../packages/fleet/src/member/worker-slots.ts"
 import type { OnlyCopyGuard } from "../../../packages/fleet/src/member/types.ts"
 import { LockContentionTracker } from "../../../packages/fleet/src/member/lock-order.ts"
 import { ServerClock } from "../../../src/member/time/server-clock.ts"
@@ -33,7 +39,7 @@ import {
 } from "../world/request.ts"
 import { type SimulatedServer, simulatedServer } from "../world/server.ts"
 import type { SendingWatch } from "../world/watch.ts"
-import { Directory, type Opener } from "./directory.ts"
+import { Directory, isEmpty, type Opener } from "./directory.ts"
 
 export interface FleetWorldOptions {
   readonly random: Random
@@ -213,6 +219,12 @@ export class FleetProcess {
     const fleetStore = this.#store(life)
     const lockOrder = new LockContentionTracker(random)
     const opener = { clock, life, process: this }
+    const slots = createSlots({
+      kind: hasSpool ? "process" : "inline",
+      most: 1,
+      open: () => this.#open(opener),
+      takeOver: (spool) => this.#adopt(spool, opener, slots),
+    })
     const login = (this.login = new FleetLogin({
       store: fleetStore,
       name: RECORD,
@@ -223,12 +235,7 @@ export class FleetProcess {
       random,
       server: new ServerClock(clock, { readBlob: () => null, writeBlob: () => {} }),
       claimant: { run: `run ${this.at}.${(this.#runs += 1)}`, host: `host ${this.at}` },
-      slots: createSlots({
-        kind: hasSpool ? "process" : "inline",
-        most: 1,
-        open: () => this.#open(opener),
-        takeOver: (spool) => this.#adopt(spool, opener),
-      }),
+      slots,
       endpoint: () => ({ ...endpoint, probe: () => simulatedProbe(this.#world, clock) }),
       runIds: new Map(),
       network: () => this.network,
@@ -257,7 +264,10 @@ export class FleetProcess {
     )
     // The simulated subscription starts at once.
     lockOrder.subscribed()
-    login.start().catch(() => {})
+    login.start().then(
+      () => this.#takeOverLeft(slots, life),
+      () => {},
+    )
   }
 
   /** Pauses the process's virtual machine while it is idle. Only its wall clock counts the time. */
@@ -306,8 +316,28 @@ export class FleetProcess {
     return directory.open(opener) ?? this.#open(opener)
   }
 
-  #adopt(spool: string, opener: Opener): WorkerSlot | null {
-    return this.#directories.find(({ name }) => name === spool)?.open(opener) ?? null
+  /** A process that has started looks for responses that ended ones have left. */
+  #takeOverLeft(slots: WorkerSlots, life: object): void {
+    if (this.#life !== life || this.#options.hasSpool === false) return
+    for (const { name } of this.#directories) slots.has(name)
+  }
+
+  /** Takes a slot over, hands in what is left in it, and gives it up, as the product's spool does. */
+  #adopt(spool: string, opener: Opener, slots: WorkerSlots): WorkerSlot | null {
+    const directory = this.#directories.find(({ name }) => name === spool)
+    const slot = directory?.open(opener) ?? null
+    if (directory === undefined || slot === null) return null
+    const { clock, life } = opener
+    const isClosed = (): boolean => this.#life !== life
+    const handIn = async (): Promise<void> => this.login?.handIn()
+    const empty = async (): Promise<void> => {
+      await emptyLeftSlot(slot, { clock, handIn, isClosed })
+      await pause(clock, KEEP_MS)
+      if (isEmpty(slot.worker) && slots.drop(slot)) directory.letGo()
+    }
+    // This must not start before the caller knows the slot.
+    clock.timer(clock.nowMs(), () => void empty())
+    return slot
   }
 
   #refuse(): Promise<never> {

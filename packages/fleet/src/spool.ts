@@ -7,7 +7,6 @@
 
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
-import { setTimeout as pause } from "node:timers/promises"
 
 import { tryOrNull } from "#base/errors"
 import { DetachedRefreshWorker } from "#internal/member/refresh-worker/detached"
@@ -20,7 +19,7 @@ import { removeGroupAccess } from "#files/close-to-group"
 import { createKeyFile, readKeyFile } from "#internal/io/machine/keys/key-file"
 import { machineLock } from "#internal/io/machine/lock"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { loginNameFromAttemptKey } from "./member/claimed-worker.ts"
+import { BUSY_CHECK_MS, emptyLeftSlot, KEEP_MS } from "./member/left-slot.ts"
 import {
   NO_ATTEMPT,
   type WorkerSlot,
@@ -39,10 +38,6 @@ const SENDING_MAX = 8
  * about 15 MB.
  */
 const REFRESH_WORKERS_MAX = 16
-/** Keep a slot and its refresh worker this long for the next refresh, in ms. */
-const KEEP_MS = 2_000
-/** How often to check a refresh worker that has outlived its process, in ms. */
-const BUSY_CHECK_MS = 250
 
 export interface SpoolSlots extends WorkerSlots {
   /**
@@ -194,13 +189,8 @@ class Spool {
    * same slot. This process has no reason to look for that answer.
    */
   async #empty(slot: WorkerSlot): Promise<void> {
-    // The refresh worker of this slot may still be waiting for the response.
-    while (slot.worker.sends(NO_ATTEMPT) === null) {
-      await pause(BUSY_CHECK_MS, undefined, { ref: false })
-      if (this.#isClosed) return
-    }
-    const logins = new Set(slot.worker.kept().map(({ key }) => loginNameFromAttemptKey(key)))
-    await Promise.all([...logins].map((login) => this.#options.handIn(login)))
+    const { handIn } = this.#options
+    await emptyLeftSlot(slot, { clock: systemClock, handIn, isClosed: () => this.#isClosed })
     this.#releaseSoon(slot)
   }
 

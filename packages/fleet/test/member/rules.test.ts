@@ -451,3 +451,23 @@ async function finished<T>(fleet: Fleet, work: Promise<T>): Promise<T> {
   await fleet.runFor(1_000)
   return work
 }
+
+test("a spooled response is committed at once, also after the refresh was reported as in doubt", async () => {
+  const fleet = new Fleet({ processes: 2, isSpoolShared: true, lastResort: null })
+  await fleet.logIn()
+  await fleet.runFor(70_000)
+  fleet.world.setRoute({ slowMs: 5_000 })
+  fleet.need(0)
+  await fleet.runFor(1_000)
+  fleet.process(0).reaches = false
+  fleet.need(1)
+  await fleet.runFor(160_000)
+  expect(fleet.login(1).status().inDoubtSince).not.toBeNull()
+
+  fleet.process(0).crash()
+  fleet.need(1)
+  await fleet.runFor(2_000)
+
+  expect(fleet.generations()).toEqual([null, 2])
+  expect(fleet.world.server.counts.posts).toBe(1)
+})
