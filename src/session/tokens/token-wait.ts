@@ -48,8 +48,11 @@ const ELECTION_ROUNDS = 3
 /** A back end that keeps a new token from callers for as long as they can wait. */
 export interface Withholding {
   readonly isWithheld: boolean
-  /** Returns a function for the end of this wait, which announces a withheld token at once. */
-  waitBegins(): () => void
+  /**
+   * @param timeoutAtMs on the monotonic clock.
+   * @returns a function for the end of this wait, which announces a withheld token at once.
+   */
+  waitBegins(timeoutAtMs: number): () => void
 }
 
 interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> {
@@ -99,8 +102,9 @@ export class TokenWait {
     })
     const { clock, signal, status, timeoutMs } = options
     this.#untilMs = clock.wallMs() + timeoutMs
-    this.#releaseWithheld = options.withholding?.waitBegins()
-    this.#cancelTimeout = clock.timer(clock.nowMs() + timeoutMs, () => {
+    const timeoutAtMs = clock.nowMs() + timeoutMs
+    this.#releaseWithheld = options.withholding?.waitBegins(timeoutAtMs)
+    this.#cancelTimeout = clock.timer(timeoutAtMs, () => {
       this.#releaseWithheld?.()
       if (!this.#isOver) this.fail(timedOut(status()))
     })

@@ -177,6 +177,11 @@ export class StoreHealth {
     if (hasLeader) decide({ type: "caught-up" })
   }
 
+  /** Repeats a failed write now. If it fails again, the backoff goes on. */
+  skipPause(): void {
+    this.#backoff.skipPause()
+  }
+
   /** Gives callers the pair that isn't saved yet, at once. */
   actAlone(): void {
     this.hasLeader = false

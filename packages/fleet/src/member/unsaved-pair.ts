@@ -18,10 +18,12 @@ import type { FleetLoginOptions } from "./types.ts"
  * timeout of their own, so they get the default of `getToken`.
  */
 const UNAWAITED_MS = 30_000
+/** The backoff may outlast a call, so the last write begins this long before its timeout, in ms. */
+const LAST_WRITE_MS = 1_000
 
 interface UnsavedPairOptions extends Pick<FleetLoginOptions, "clock" | "onlyCopy"> {
   readonly record: Pick<RecordLog, "claim">
-  readonly health: Pick<StoreHealth, "actAlone" | "failsOnlyWrites" | "failure">
+  readonly health: Pick<StoreHealth, "actAlone" | "failsOnlyWrites" | "failure" | "skipPause">
   readonly planner: Pick<RefreshPlanner, "hasUncommittedResult" | "uncommittedPair">
   readonly stateMachine: Pick<StateMachine, "planned">
   /** True if the record's refresh lock waits for a response that only this process can commit. */
@@ -30,7 +32,8 @@ interface UnsavedPairOptions extends Pick<FleetLoginOptions, "clock" | "onlyCopy
 
 export class UnsavedPair implements Withholding {
   readonly #options: UnsavedPairOptions
-  readonly #waits = new Set<object>()
+  /** For each waiting call, the function that cancels its last write. */
+  readonly #waits = new Set<() => void>()
   #cancelTimer: (() => void) | null = null
   #isStopped = false
 
@@ -53,11 +56,15 @@ export class UnsavedPair implements Withholding {
     return this.isOnlyCopy || (this.#exists && isBusy())
   }
 
-  waitBegins(): () => void {
-    const wait = {}
-    this.#waits.add(wait)
+  waitBegins(timeoutAtMs: number): () => void {
+    const { clock, health } = this.#options
+    const cancel = clock.timer(timeoutAtMs - LAST_WRITE_MS, () => {
+      if (this.isWithheld) health.skipPause()
+    })
+    this.#waits.add(cancel)
     return () => {
-      if (this.#waits.delete(wait)) this.#release()
+      cancel()
+      if (this.#waits.delete(cancel)) this.#release()
     }
   }
 

@@ -44,6 +44,10 @@ export class WriteBackoff {
     this.#after(pauseMs, () => void this.#endPause())
   }
 
+  skipPause(): void {
+    if (this.isPausing) this.#after(0, () => void this.#endPause())
+  }
+
   reset(): void {
     this.#cancel()
     this.error = null

@@ -4,6 +4,7 @@
 import { expect, test } from "vitest"
 
 import type { FleetWorldOptions } from "../../../../cluster/simulate/fleet/world.ts"
+import { seededRandom } from "../../../../src/core/base/random.ts"
 import { TokenSession } from "../../../../src/session/tokens/tokens.ts"
 import type { GetTokenOptions } from "../../../../src/session/types.ts"
 import { Fleet } from "./fleet.ts"
@@ -76,6 +77,20 @@ test.each([
   expect(job.results).toEqual([2])
   expect(await job.savedGeneration()).toBe(2)
   expect(job.world.server.counts.posts).toBe(1)
+})
+
+test.each([1, 2, 3, 4, 5])("the backoff leaves time for a last write (seed %i)", async (seed) => {
+  const job = await Job.loggedIn({ random: seededRandom(seed) })
+  const endsMs = job.world.scheduler.nowMs + 30_000
+  job.call()
+  await job.fillStoreDuringRefresh()
+  await job.world.runUntil(endsMs - 1_100)
+
+  job.world.isStoreFull = false
+  await job.world.runFor(10_000, () => job.results.length > 0)
+
+  expect(job.results).toEqual([2])
+  expect(await job.savedGeneration()).toBe(2)
 })
 
 test.each([2_000, 45_000])(
