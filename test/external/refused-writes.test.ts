@@ -177,7 +177,6 @@ test.each(STORES)("%s gets the new token later, after a warning", async (_, word
   await vi.waitFor(() => expect(warn).toHaveBeenCalled(), 30_000)
   const unsaved = await session.getToken({ mode: "force", timeoutMs: 100 })
   expect([unsaved.generation, (await refreshing).generation]).toEqual([2, 2])
-  expect(await failureOf(session)).toContain("this process has the only copy of the new token")
   await store.refuse(false)
   await session.close()
   expect(warn.mock.calls).toEqual([

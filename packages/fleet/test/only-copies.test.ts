@@ -75,6 +75,12 @@ test("a caller gets the unsaved token at its timeout", { tags: ["long"] }, async
   const token = await accounts.getToken("billing", { mode: "force", timeoutMs: 10 })
 
   expect([token.generation, (await call).generation]).toEqual([2, 2])
+  await expect(
+    accounts.getToken("billing", { mode: "force", timeoutMs: 10 }),
+  ).rejects.toMatchObject({
+    code: "TIMEOUT",
+    hint: expect.stringContaining("this process has the only copy of the new token"),
+  })
 })
 
 test("an unused account stays open while it has the only copy", { tags: ["long"] }, async () => {
