@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
-import { StorageError } from "../../src/core/ports/witness-storage.ts"
+import { SshRefusal, StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Apart } from "./storage-household.ts"
 
 const MINUTE_MS = 60_000
@@ -80,6 +80,46 @@ test("a device whose caller has given up still learns how another one's refresh 
   await apart.open(laptop)
   await home.runFor(6 * MINUTE_MS)
   expect(desk.status()).toMatchObject({ holder: null, stage: "ready" })
+})
+
+describe("a host that refuses SSH connections", () => {
+  const refusal = new SshRefusal("SSH: Connection refused")
+
+  test("opens again after `ufw limit ssh` was tripped, although a caller keeps asking", async () => {
+    const apart = await alone()
+    const { home, laptop, storage } = apart
+    const fromMs = home.nowMs
+    const connections = Array.from({ length: 6 }, () => fromMs)
+    let isOpen = false
+    storage.refusal = () => {
+      connections.push(home.nowMs)
+      // The calls of one refresh share a connection.
+      isOpen ||= connections.filter((atMs) => home.nowMs - atMs < 30_000).length < 6
+      return isOpen ? null : refusal
+    }
+    laptop.application.shared.resume()
+
+    while (!(await apart.getsToken(laptop, 5_000)) && home.nowMs - fromMs < 2 * MINUTE_MS);
+
+    expect(home.nowMs - fromMs).toBeLessThan(MINUTE_MS)
+    expect(apart.harm).toEqual([])
+  })
+
+  test("is tried again as soon as after any failure, and then every 15 s", async () => {
+    const gapsAfter = async (error: StorageError): Promise<readonly number[]> => {
+      const apart = await alone()
+      const times = refuse(apart, "read", error)
+      apart.laptop.application.shared.resume()
+      await apart.getsToken(apart.laptop, MINUTE_MS)
+      return times.slice(1, 5).map((atMs, at) => atMs - (times[at] ?? 0))
+    }
+    const [first, ...later] = await gapsAfter(refusal)
+    const usual = await gapsAfter(new StorageError("unreachable"))
+
+    expect(first).toBe(usual[0])
+    expect(later.map((ms) => ms >= 15_000 && ms <= 17_000)).toEqual([true, true, true])
+    expect(Math.max(...usual)).toBeLessThanOrEqual(4_000)
+  })
 })
 
 test("without a caller, the pauses during an outage grow to five minutes", async () => {

@@ -50,3 +50,10 @@ export class StorageError extends Error {
     this.retryAfterMs = retryAfterMs
   }
 }
+
+/** The host has refused an SSH connection. It may limit them, and count the refused ones too. */
+export class SshRefusal extends StorageError {
+  constructor(detail: string) {
+    super("unreachable", detail)
+  }
+}

@@ -4,7 +4,7 @@
  */
 
 /** How the last attempt has ended. */
-export type RetryReason = "unchanged" | "failed" | "denied" | "server_failed"
+export type RetryReason = "unchanged" | "failed" | "ssh_refused" | "denied" | "server_failed"
 
 /** All times are in ms. */
 interface RetryRule {
@@ -22,12 +22,18 @@ const RULES: Readonly<Record<RetryReason, RetryRule>> = {
   unchanged: { firstMs: 1_000, growth: 1.5, awaitedMs: 10_000, longestMs: 300_000 },
   // After an outage, this pause, a read and two writes bring a token within 15 s.
   failed: { firstMs: 1_000, growth: 1.5, awaitedMs: 4_000, longestMs: 300_000 },
+  // From the second refusal within `SSH_LIMIT_WINDOW_MS` on. Two devices behind one address then
+  // stay below the limit together.
+  ssh_refused: { firstMs: 15_000, growth: 1, awaitedMs: 15_000, longestMs: 15_000 },
   // Each attempt may open a dialog, or count towards a ban by the host.
   denied: { firstMs: 30_000, growth: 10, awaitedMs: 30_000, longestMs: 300_000 },
   // The authorization server gave no token. Taking and releasing the refresh lock are two writes,
   // and an election before the first attempt is two more. That makes six in the first minute.
   server_failed: { firstMs: 10_000, growth: 5, awaitedMs: 50_000, longestMs: 50_000 },
 }
+
+/** `ufw limit ssh` refuses the sixth connection within this time, in ms. Refused ones count too. */
+export const SSH_LIMIT_WINDOW_MS = 30_000
 
 /** A storage can't stop a device for longer than this with `Retry-After`, in ms. */
 const RETRY_AFTER_MS_MAX = 3_600_000

@@ -122,6 +122,9 @@ export const STORAGE_EN: StorageTexts = {
 }
 
 const PROTOCOL_FIXES_EN: ProtocolFixes = {
+  unreachable: {
+    SSH: "check the network and the URL. A host that refuses the connection may limit new ones, as `ufw limit ssh` does: leave it alone for 30 s, or raise its limit",
+  },
   denied: {
     SSH: "give this device's SSH key write access. Use a key without a passphrase, because a background process may lack your agent (SSH_AUTH_SOCK)",
     HTTPS:
@@ -198,6 +201,9 @@ export const STORAGE_ZH: StorageTexts = {
 }
 
 const PROTOCOL_FIXES_ZH: ProtocolFixes = {
+  unreachable: {
+    SSH: "请检查网络和 URL。拒绝连接的主机可能限制了新连接的频率，例如 `ufw limit ssh`：请在 30 秒内不要连接它，或放宽其限制",
+  },
   denied: {
     SSH: "请为此设备的 SSH 密钥授予写入权限。请使用不带密码的密钥，因为后台进程可能没有你的代理（SSH_AUTH_SOCK）",
     HTTPS:

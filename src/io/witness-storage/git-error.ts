@@ -1,6 +1,7 @@
 /** Finds out why git has failed, from what it, ssh and the host have printed. */
 
 import {
+  SshRefusal,
   StorageError,
   type StorageProblem,
   type StorageProtocol,
@@ -17,6 +18,7 @@ const SEARCHED = { lines: 100, lineLength: 1_000 }
 const RATE_LIMIT = /(?:error:|HTTP) 429/
 const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
 const SSH_TIMEOUT = /^(?:ssh: connect to host .* timed out|Connection timed out during banner)/m
+const SSH_REFUSAL = /^ssh: connect to host .*: Connection refused/m
 const SSH_BLOCKED = "If this network blocks SSH, use another port or an HTTPS URL"
 const SSH_AGENT = "An SSH agent may be waiting for your approval"
 const CONFLICT = /stale info|but expected|incorrect old value|reference already exists/
@@ -92,6 +94,8 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
   const cause = problem === "unknown_host" ? lines.filter((line) => pattern?.test(line)) : lines
   const detail = storageWords(cause.slice(-LINES_MAX), secrets)
   if (SSH_TIMEOUT.test(text)) return new StorageError(problem, `${detail}. ${SSH_BLOCKED}`)
+  if (problem === "unreachable" && SSH_REFUSAL.test(text))
+    return new SshRefusal(detailOver("SSH", detail))
   const isSshDenial = problem === "denied" && SSH_DENIAL.test(text)
   return isSshDenial ? new SshDenial(detail) : new StorageError(problem, detail)
 }

@@ -3,8 +3,12 @@
  * that fails drops the copy, so this also decides when that write is tried again.
  */
 
-import type { StorageError } from "../../core/ports/witness-storage.ts"
-import { type RetryReason, storagePauseMs } from "../../core/refresh/storage-retries.ts"
+import { SshRefusal, type StorageError } from "../../core/ports/witness-storage.ts"
+import {
+  type RetryReason,
+  SSH_LIMIT_WINDOW_MS,
+  storagePauseMs,
+} from "../../core/refresh/storage-retries.ts"
 import type { MemberId } from "../../core/refresh/types.ts"
 import { OVERDUE_LOCK_MS, STUCK_AFTER_MS } from "../../core/status/status.ts"
 import type { MemberOptions } from "../types.ts"
@@ -49,6 +53,8 @@ export class ReadSchedule {
   #held = { untilMs: -Infinity, untilUptimeMs: -Infinity }
   /** The end of the pause that the storage has asked for, by the uptime. */
   #askedUntilUptimeMs = -Infinity
+  /** When the host last refused an SSH connection, by the uptime. */
+  #sshRefusedAtUptimeMs = -Infinity
   /** When commands have ended a hold, by the uptime. */
   #endedHoldsMs: readonly number[] = []
 
@@ -171,7 +177,8 @@ export class ReadSchedule {
   }
 
   /** A read or a write has failed, or the object can't be used. */
-  failed({ problem, retryAfterMs }: StorageError): void {
+  failed(error: StorageError): void {
+    const { problem, retryAfterMs } = error
     // Hosts answer "not found" to credentials that have no access, so that is a denial too.
     const reason = ["denied", "not_found", "depends_on_login"].includes(problem)
       ? "denied"
@@ -183,7 +190,15 @@ export class ReadSchedule {
     this.#attempts = skipped?.attempts ?? this.#attempts
     this.#last = { reason, atMs: skipped?.atMs ?? atMs }
     this.#askedUntilUptimeMs = this.#clock.uptimeMs() + (retryAfterMs ?? 0)
-    this.#holdFor(storagePauseMs({ reason, attempts: 1, isAwaited: true, retryAfterMs }))
+    const hold = error instanceof SshRefusal && this.#noteSshRefusal() ? "ssh_refused" : reason
+    this.#holdFor(storagePauseMs({ reason: hold, attempts: 1, isAwaited: true, retryAfterMs }))
+  }
+
+  /** @returns false for a single refusal, which may only be a restart of the host's sshd. */
+  #noteSshRefusal(): boolean {
+    const beforeMs = this.#sshRefusedAtUptimeMs
+    this.#sshRefusedAtUptimeMs = this.#clock.uptimeMs()
+    return this.#sshRefusedAtUptimeMs - beforeMs < SSH_LIMIT_WINDOW_MS
   }
 
   resetBackoff(): void {

@@ -14,6 +14,12 @@ import { join } from "node:path"
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
+import { SshRefusal } from "../../../src/core/ports/witness-storage.ts"
+import {
+  describeStorageProblem,
+  STORAGE_EN,
+  STORAGE_ZH,
+} from "../../../src/core/status/storage-texts.ts"
 import { isWitnessUrl } from "../../../src/io/wire/options/witness-url.ts"
 import { verifyCompareAndSwap, verifyWritable } from "../../../src/io/witness-storage/check-swap.ts"
 import { gitError } from "../../../src/io/witness-storage/git-error.ts"
@@ -102,7 +108,7 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     ["Host key verification failed.", "unknown_host"],
     ["git@localhost: Permission denied (publickey).", "denied"],
     ["ERROR: Repository not found.", "not_found"],
-    ["ssh: connect to host localhost port 22: Connection refused", "unreachable"],
+    ["ssh: connect to host localhost port 22: No route to host", "unreachable"],
     ["Connection closed by 127.0.0.1 port 22", "unreachable"],
     ["ERROR: Your SSH key has expired.", "denied"],
     ["ERROR: The project you were looking for could not be found.", "not_found"],
@@ -120,6 +126,20 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     const protocol = problem === "denied" || problem === "not_found" ? "SSH: " : ""
     await expect(read).rejects.toMatchObject({ message: `${protocol}${message}`, problem })
   })
+
+  test.runIf(isPosix)(
+    "a refused SSH connection has its own error, whose fix names limits",
+    async () => {
+      stubSsh("echo 'ssh: connect to host localhost port 22: Connection refused' >&2; exit 255")
+      const read = gitStorage("git@localhost:private.git", "object", never).read()
+
+      await expect(read).rejects.toBeInstanceOf(SshRefusal)
+      const { detail, problem } = await read.catch((error) => error)
+      expect(problem).toBe("unreachable")
+      for (const texts of [STORAGE_EN, STORAGE_ZH])
+        expect(describeStorageProblem(problem, texts, detail)[1]).toContain("ufw limit ssh")
+    },
+  )
 
   test.runIf(isPosix)("a URL that git rewrites counts with the protocol that is used", async () => {
     stubSsh("echo 'Permission denied (publickey).' >&2; exit 255")
