@@ -4,6 +4,7 @@
  * until five minutes before the token expires, even after the service has rejected it.
  */
 
+import { type Endpoint, endpointOf } from "#http/endpoint-pauses"
 import { RejectedTokens } from "#http/rejected-tokens"
 import type { Session } from "#api/types"
 import { plainToken } from "./plain-token.ts"
@@ -55,10 +56,10 @@ export interface TokenProvider {
 export function tokenProvider(session: Pick<Session, "getToken">): TokenProvider {
   const rejected = new RejectedTokens(session)
   /**
-   * The token with which each operation was sent. Operations that begin together share one call of
+   * How each operation was last sent. Operations that begin together share one call of
    * `provide`, so it can't tell them apart.
    */
-  const sentTokens = new WeakMap<object, string | undefined>()
+  const requests = new WeakMap<object, SentRequest | undefined>()
   const provide = async (): Promise<TokenIdentity> => {
     const { accessToken, expiresAt } = plainToken(await session.getToken())
     return {
@@ -70,20 +71,30 @@ export function tokenProvider(session: Pick<Session, "getToken">): TokenProvider
     applyToStack<Input extends object, Output extends object>(stack: Stack<Input, Output>): void {
       stack.add(
         (next, operation) => async (input) => {
+          const report = (status: number | undefined): void => {
+            const sent = requests.get(operation)
+            if (sent !== undefined && status !== undefined)
+              rejected.responded(sent.endpoint, sent.token, status)
+          }
+          const send = (): Promise<Output> =>
+            next(input).then(
+              (output) => (report(200), output),
+              (error: unknown) => (report(statusOf(error)), Promise.reject(error)),
+            )
           try {
-            return await next(input)
+            return await send()
           } catch (error) {
-            const refused = sentTokens.get(operation)
+            const refused = requests.get(operation)
             if (statusOf(error) !== 401 || refused === undefined) throw error
-            await rejected.replace(refused)
-            return next(input)
+            await rejected.replace(refused.token, {}, refused.endpoint)
+            return send()
           }
         },
         { step: "initialize", name: "quorateToken" },
       )
       stack.add(
         (next, operation) => (sent) => {
-          sentTokens.set(operation, tokenIn(sent.request))
+          requests.set(operation, describeRequest(sent.request as HttpRequest))
           return next(sent)
         },
         { step: "deserialize", name: "quorateSentToken" },
@@ -92,11 +103,29 @@ export function tokenProvider(session: Pick<Session, "getToken">): TokenProvider
   })
 }
 
-function tokenIn(request: unknown): string | undefined {
-  const { headers = {} } = request as { readonly headers?: Readonly<Record<string, string>> }
+/** The part of the SDK's `HttpRequest` that this file reads. */
+interface HttpRequest {
+  readonly headers?: Readonly<Record<string, string>>
+  readonly method?: string
+  readonly protocol: string
+  readonly hostname: string
+  readonly port?: number
+  readonly path: string
+}
+
+interface SentRequest {
+  readonly token: string
+  readonly endpoint: Endpoint
+}
+
+/** Returns undefined if the request has no bearer token. */
+function describeRequest(request: HttpRequest): SentRequest | undefined {
+  const { headers = {}, hostname, method, path, port = "", protocol } = request
   const [, value = ""] =
     Object.entries(headers).find(([name]) => name.toLowerCase() === "authorization") ?? []
-  return /^Bearer (.+)$/i.exec(value)?.[1]
+  const token = /^Bearer (.+)$/i.exec(value)?.[1]
+  if (token === undefined) return undefined
+  return { token, endpoint: endpointOf(method, `${protocol}//${hostname}:${port}${path}`) }
 }
 
 function statusOf(error: unknown): number | undefined {

@@ -18,6 +18,7 @@ import {
   type TokenToSend,
   wantsNewDpopProof,
 } from "#http/authorization"
+import { type Endpoint, endpointOf, PAGE_ORIGIN } from "#http/endpoint-pauses"
 import { isReadOnce } from "#http/fetch"
 import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
 import { oldPackageError, quote, usageError } from "#base/errors"
@@ -32,9 +33,6 @@ export interface AttachOptions {
    */
   readonly origins?: readonly (string | URL)[] | undefined
 }
-
-/** Stands for the page's own origin, which URLs without a host belong to. */
-const PAGE = "https://page.invalid"
 
 /**
  * @deprecated The global `axios` can call any host, and each would receive the token. List the
@@ -88,36 +86,60 @@ export function attachSession(
     signed.set(headers, token)
     return config
   })
-  const renewing = response.use(undefined, async (error: AxiosError): Promise<AxiosResponse> => {
-    const { config } = error
-    if (config === undefined || error.response?.status !== 401) throw error
-    const refused = signed.get(config.headers)
+  const tokenIn = ({ headers }: InternalAxiosRequestConfig): TokenToSend | undefined => {
+    const token = signed.get(headers)
     // One of the application's interceptors may have set other credentials since.
-    if (
-      refused === undefined ||
-      config.headers.get("Authorization") !== authorizationHeaderValue(refused)
-    )
-      throw error
+    return token && headers.get("Authorization") === authorizationHeaderValue(token)
+      ? token
+      : undefined
+  }
+  const endpointIn = (config: InternalAxiosRequestConfig): Endpoint =>
+    endpointOf(config.method, instance.getUri(config))
+  const report = (answer: AxiosResponse): AxiosResponse => {
+    // An interceptor that was added earlier may have replaced the response with its data.
+    const { config, status = 0 } = (answer as Partial<AxiosResponse> | null | undefined) ?? {}
+    const token = config && tokenIn(config)
+    if (config && token) rejected.responded(endpointIn(config), token.accessToken, status)
+    return answer
+  }
+  const renewing = response.use(report, async (error: AxiosError): Promise<AxiosResponse> => {
+    const { config } = error
+    const refused = config && tokenIn(config)
+    if (config === undefined || refused === undefined || error.response === undefined) throw error
     const { headers, status } = error.response
+    const endpoint = endpointIn(config)
     // Use an instance with the same settings but no interceptors, so that the application's
     // interceptors see the request and its response only once.
-    const again = (): Promise<AxiosResponse> => instance.create().request(config)
-    if (!isReadOnce(config.data) && wantsNewDpopProof(refused, status, challengeOf(headers))) {
-      sign(instance, config, refused, { headers: pairsOf(headers) })
-      return again()
+    const again = async (token: TokenToSend, last?: LastAnswer): Promise<AxiosResponse> => {
+      sign(instance, config, token, last)
+      try {
+        const answer = await instance.create().request(config)
+        rejected.responded(endpoint, token.accessToken, answer.status)
+        return answer
+      } catch (failure) {
+        const answer = (failure as AxiosError).response
+        if (answer !== undefined) rejected.responded(endpoint, token.accessToken, answer.status)
+        throw failure
+      }
     }
-    const next = await rejected.replace(refused.accessToken, waitOf(config))
+    if (
+      status === 401 &&
+      !isReadOnce(config.data) &&
+      wantsNewDpopProof(refused, status, challengeOf(headers))
+    )
+      return again(refused, { headers: pairsOf(headers) })
+    rejected.responded(endpoint, refused.accessToken, status)
+    if (status !== 401) throw error
+    const next = await rejected.replace(refused.accessToken, waitOf(config), endpoint)
     if (next.accessToken === refused.accessToken || isReadOnce(config.data)) throw error
-    sign(instance, config, next)
     try {
-      return await again()
+      return await again(next)
     } catch (second) {
       const isRefused = (second as AxiosError).response?.status === 401
       if (!isRefused || !deservesLastAttempt(next)) throw second
-      const last = await rejected.replace(next.accessToken, waitOf(config))
+      const last = await rejected.replace(next.accessToken, waitOf(config), endpoint)
       if (last.accessToken === next.accessToken) throw second
-      sign(instance, config, last)
-      return again()
+      return again(last)
     }
   })
   return () => {
@@ -134,7 +156,7 @@ function sign(
   token: TokenToSend,
   answer?: LastAnswer,
 ): void {
-  const url = URL.parse(instance.getUri(config), PAGE)?.href ?? ""
+  const url = URL.parse(instance.getUri(config), PAGE_ORIGIN)?.href ?? ""
   const line = { url, method: (config.method ?? "get").toUpperCase() }
   for (const [name, value] of Object.entries(requestHeaders(token, line, answer)))
     config.headers.set(name, value)
@@ -149,13 +171,13 @@ function pairsOf(headers: AxiosResponse["headers"]): readonly (readonly [string,
 }
 
 function originOf(url: string): string | undefined {
-  return URL.parse(url, PAGE)?.origin
+  return URL.parse(url, PAGE_ORIGIN)?.origin
 }
 
 function originsFrom(given: readonly (string | URL)[]): ReadonlySet<string | undefined> {
   const origins = new Set(given.map(checkedOrigin))
   const { location } = globalThis as { readonly location?: { readonly origin: string } }
-  if (location !== undefined && origins.has(location.origin)) origins.add(PAGE)
+  if (location !== undefined && origins.has(location.origin)) origins.add(PAGE_ORIGIN)
   return origins
 }
 

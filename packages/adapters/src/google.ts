@@ -8,6 +8,7 @@ import { AuthClient } from "google-auth-library"
 
 import { oldPackageError } from "#base/errors"
 import { authorizationHeaderValue } from "#http/authorization"
+import { type Endpoint, endpointOf } from "#http/endpoint-pauses"
 import { isReadOnce } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import type { Session, Token } from "#api/types"
@@ -46,13 +47,26 @@ export class SessionAuthClient extends AuthClient {
   /** Sends a request with the session's token. */
   override async request<T>(options: Options): Answer<T> {
     const token = plainToken(await this.#session.getToken())
+    const endpoint = endpointIn(options)
     try {
-      return await this.transporter.request<T>(this.#signed(options, token))
+      return await this.#send<T>(options, token, endpoint)
     } catch (error) {
       if (statusOf(error) !== 401) throw error
-      const next = await this.#rejected.replace(token.accessToken)
+      const next = await this.#rejected.replace(token.accessToken, {}, endpoint)
       if (next.accessToken === token.accessToken || isReadOnce(options.data)) throw error
-      return this.transporter.request<T>(this.#signed(options, next))
+      return this.#send<T>(options, next, endpoint)
+    }
+  }
+
+  async #send<T>(options: Options, token: Token, endpoint: Endpoint): Answer<T> {
+    try {
+      const response = await this.transporter.request<T>(this.#signed(options, token))
+      this.#rejected.responded(endpoint, token.accessToken, response.status)
+      return response
+    } catch (error) {
+      const status = statusOf(error)
+      if (status !== undefined) this.#rejected.responded(endpoint, token.accessToken, status)
+      throw error
     }
   }
 
@@ -66,6 +80,10 @@ export class SessionAuthClient extends AuthClient {
       new Headers({ authorization: authorizationHeaderValue(token) }),
     )
   }
+}
+
+function endpointIn({ baseURL, method, url = "" }: Options): Endpoint {
+  return endpointOf(method, URL.parse(String(url), baseURL?.toString()) ?? url)
 }
 
 function statusOf(error: unknown): number | undefined {

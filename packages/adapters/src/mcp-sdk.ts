@@ -6,6 +6,7 @@
 
 import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.js"
 
+import { endpointOf } from "#http/endpoint-pauses"
 import { discardBody } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import { isQuorateError } from "#base/errors"
@@ -127,12 +128,17 @@ function fetchAgain(
     seen(init ?? {})
     const response = await fetch(input, init)
     const headers = new Headers(init?.headers)
-    const refused = /^Bearer (.+)$/i.exec(headers.get("authorization") ?? "")?.[1]
-    if (response.status !== 401 || refused === undefined || !isOurs(refused)) return response
-    const next = await orLogin(rejected.replace(refused))
-    if (next === undefined || next.accessToken === refused) return response
+    const sent = /^Bearer (.+)$/i.exec(headers.get("authorization") ?? "")?.[1]
+    if (sent === undefined || !isOurs(sent)) return response
+    const endpoint = endpointOf(init?.method, input instanceof Request ? input.url : input)
+    rejected.responded(endpoint, sent, response.status)
+    if (response.status !== 401) return response
+    const next = await orLogin(rejected.replace(sent, {}, endpoint))
+    if (next === undefined || next.accessToken === sent) return response
     discardBody(response)
     headers.set("authorization", `Bearer ${next.accessToken}`)
-    return fetch(input, { ...init, headers })
+    const second = await fetch(input, { ...init, headers })
+    rejected.responded(endpoint, next.accessToken, second.status)
+    return second
   }
 }

@@ -8,6 +8,8 @@ import { expect, test, vi } from "vitest"
 import { attachSession } from "../src/axios.ts"
 import { fetchFor } from "../src/fetch.ts"
 import { SessionAuthClient } from "../src/google.ts"
+import type { Session } from "../../../src/session/types.ts"
+import { rejectingEndpoint } from "../../../test/helpers/rejecting-endpoint.ts"
 import { loggedIn, server } from "../../../test/session/profiles.ts"
 import { api } from "./api.ts"
 
@@ -223,13 +225,51 @@ test("an API that rejects every token causes five refreshes for all clients toge
   attachSession(instance, session)
   const google = new SessionAuthClient(session)
   const clients = [
-    () => session.fetch(target.url),
-    () => instance.get("").catch(() => null),
-    () => google.request({ url: target.url }).catch(() => null),
+    (path: number) => session.fetch(target.url + path),
+    (path: number) => instance.get(`${path}`).catch(() => null),
+    (path: number) => google.request({ url: target.url + path }).catch(() => null),
   ]
 
   for (const send of clients) {
-    for (let sent = 0; sent < 8; sent += 1) await send()
+    for (let sent = 0; sent < 8; sent += 1) await send(sent)
     expect(as.counters().posts).toBe(5)
   }
+})
+
+const CLIENTS: Record<
+  string,
+  (session: Session, url: string) => (path: string) => Promise<unknown>
+> = {
+  "session.fetch": (session, url) => (path) => session.fetch(new Request(url + path)),
+  "session.for().fetch": (session, url) => (path) => session.for({}).fetch(url + path),
+  axios(session, baseURL) {
+    const instance = axios.create({ baseURL })
+    attachSession(instance, session)
+    return (path) => instance.get(path)
+  },
+  Google(session, baseURL) {
+    const client = new SessionAuthClient(session)
+    return (url) => client.request({ baseURL, url })
+  },
+}
+
+test.for(Object.entries(CLIENTS))(
+  "%s: an endpoint that rejects a new token too causes no refresh at its next 401",
+  async ([, clientOf]) => {
+    const as = await server()
+    const { session } = await loggedIn(as)
+    const { answer, expectPause } = rejectingEndpoint()
+    const { url } = await api({ answer })
+
+    await expectPause(clientOf(session, url), () => as.counters().posts)
+  },
+)
+
+test("the axios adapter passes on what an earlier interceptor has made of a response", async () => {
+  const { session } = await loggedIn(await server())
+  const client = axios.create({ baseURL: (await api()).url })
+  client.interceptors.response.use(({ data }) => data.missing)
+  attachSession(client, session)
+
+  expect(await client.get("")).toBeUndefined()
 })

@@ -13,6 +13,7 @@ import { authProvider } from "../src/mcp-client.ts"
 import { transportAuth } from "../src/mcp-sdk.ts"
 import { cloneEachResponse } from "../../../test/helpers/cloning-fetch.ts"
 import { mockedServer } from "../../../test/helpers/mocked-server.ts"
+import { rejectingEndpoint } from "../../../test/helpers/rejecting-endpoint.ts"
 import { directory, loggedIn, open, server } from "../../../test/session/profiles.ts"
 import { visit } from "../../../test/process/cli/person.ts"
 import { api, type Api, type ApiOptions } from "./api.ts"
@@ -110,6 +111,20 @@ test("the MCP adapter (SDK 1) repeats a request although a wrapper has cloned it
   cloneEachResponse()
 
   expect((await auth.fetch(target.url, { headers })).status).toBe(200)
+})
+
+test("the MCP adapter (SDK 1) causes no refresh at the next 401 of an endpoint that rejects a new token too", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const { answer, expectPause } = rejectingEndpoint()
+  const { url } = await api({ answer })
+  const auth = transportAuth(session, new OwnProvider(url))
+  const send = async (path: string): Promise<Response> => {
+    const authorization = `Bearer ${(await auth.authProvider.tokens())?.access_token}`
+    return auth.fetch(url + path, { headers: { authorization } })
+  }
+
+  await expectPause(send, () => as.counters().posts)
 })
 
 test("the MCP adapter (SDK 1) shows no token to a server that rejects the application's own credentials", async () => {

@@ -21,6 +21,7 @@ import { isLoopback } from "#oauth/loopback"
 import { httpAgentForUrl } from "#http/connection"
 import { addSystemAuthorities } from "#http/authorities"
 import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
+import { type Endpoint, endpointOf } from "#http/endpoint-pauses"
 import { type Header, headersOf, forwardedHeaders } from "#http/headers"
 import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
 import { defaultUserAgent } from "#http/user-agent"
@@ -141,7 +142,12 @@ export class Upstream {
       }
       const send = (signed: Signed): Promise<IncomingMessage> =>
         this.#send(incoming, asked, signed, Buffer.isBuffer(body) ? body : stream, signal)
-      const answer = await this.#signed(send, () => !isStreaming, signal)
+      const answer = await this.#signed(
+        this.#endpointOf(incoming, asked),
+        send,
+        () => !isStreaming,
+        signal,
+      )
       forwardHead(answer, outgoing, headerRewriter(this.#options.url, incoming, asked))
       outgoing.setTimeout(silenceMs)
       await pipeline(answer, outgoing)
@@ -171,13 +177,15 @@ export class Upstream {
     const named = protocols.length === 0 ? [] : ["sec-websocket-protocol", protocols.join(", ")]
     const own = ["connection", "upgrade", "upgrade", "websocket", ...named]
     let joined: JoinedSocket | null = null
+    const asked = incoming.url ?? "/"
     const send = (signed: Signed): Promise<IncomingMessage> => {
-      const sent = this.#open(incoming, incoming.url ?? "/", signed, own, signal)
+      const sent = this.#open(incoming, asked, signed, own, signal)
       const answered = answerFromApi(sent, this.#options.silenceMs, (socket) => (joined = socket))
       sent.end()
       return answered
     }
-    return { answer: await this.#signed(send, () => true, signal), joined }
+    const answer = await this.#signed(this.#endpointOf(incoming, asked), send, () => true, signal)
+    return { answer, joined }
   }
 
   close(): void {
@@ -191,6 +199,7 @@ export class Upstream {
    * @param mayRepeat returns true while the request can be sent again.
    */
   async #signed(
+    endpoint: Endpoint,
     sendOnce: (signed: Signed) => Promise<IncomingMessage>,
     mayRepeat: () => boolean,
     signal: AbortSignal,
@@ -211,16 +220,29 @@ export class Upstream {
       answer.destroy()
       answer = await send({ token, refused })
     }
-    if (answer.statusCode !== 401) return answer
-    const next = await this.#rejected.replace(token.accessToken, { signal })
+    const reported = (used: Token, response: IncomingMessage): IncomingMessage => {
+      this.#rejected.responded(endpoint, used.accessToken, response.statusCode ?? 502)
+      return response
+    }
+    if (reported(token, answer).statusCode !== 401) return answer
+    const next = await this.#rejected.replace(token.accessToken, { signal }, endpoint)
     if (!mayRepeat() || next.accessToken === token.accessToken) return answer
     answer.destroy()
-    answer = await send({ token: next })
+    answer = reported(next, await send({ token: next }))
     if (answer.statusCode !== 401 || !deservesLastAttempt(next)) return answer
-    const last = await this.#rejected.replace(next.accessToken, { signal })
+    const last = await this.#rejected.replace(next.accessToken, { signal }, endpoint)
     if (!mayRepeat() || last.accessToken === next.accessToken) return answer
     answer.destroy()
-    return send({ token: last })
+    return reported(last, await send({ token: last }))
+  }
+
+  /** Returns the path and the query at the API. */
+  #pathOf(asked: string): string {
+    return this.#base + asked.slice(upstreamPathPrefix(asked).length)
+  }
+
+  #endpointOf({ method }: IncomingMessage, asked: string): Endpoint {
+    return endpointOf(method, this.#options.url.origin + this.#pathOf(asked))
   }
 
   async #send(
@@ -260,7 +282,7 @@ export class Upstream {
     signal: AbortSignal,
   ): ClientRequest {
     const { url } = this.#options
-    const path = this.#base + asked.slice(upstreamPathPrefix(asked).length)
+    const path = this.#pathOf(asked)
     const method = incoming.method ?? "GET"
     const target = { method, url: `${url.origin}${path}` }
     const signed = Object.entries(requestHeaders(token, target, refused)).flat()

@@ -46,6 +46,8 @@ export interface TokenSource {
     challenge: string,
     asking: TokenRequestContext,
   ): Promise<Token | null>
+  /** Called with the status of the response to each token. Absent if there is no login. */
+  responded?(token: Token, status: number, asking: TokenRequestContext): void
   /**
    * Calls `ended` when the user logs out. Absent if there is no login.
    *
@@ -115,6 +117,7 @@ export class HttpClient {
       answer.destroy()
       answer = await this.#sendOnce(sent, token, answer)
     }
+    if (token !== null) this.#access.responded?.(token, answer.statusCode ?? 502, sent)
     const challenge = challengeIn(answer)
     const isRefused =
       answer.statusCode === 401 ||
@@ -123,7 +126,9 @@ export class HttpClient {
     const next = await this.#access.tokenAfterRefusal(token, challenge, sent)
     if (next === null) return answer
     answer.destroy()
-    return this.#sendOnce(sent, next)
+    answer = await this.#sendOnce(sent, next)
+    this.#access.responded?.(next, answer.statusCode ?? 502, sent)
+    return answer
   }
 
   /** Follows the server's redirects. */

@@ -8,6 +8,7 @@ import { setTimeout as pause } from "node:timers/promises"
 import { tryOrNull, isQuorateError, type QuorateError, loginError } from "#base/errors"
 import { shownIfUrl } from "#base/shown-url"
 import { watchFollowedFile } from "#files/followed-file"
+import { type Endpoint, endpointOf, EndpointPauses } from "#http/endpoint-pauses"
 import { openLog } from "#internal/io/machine/log"
 import { raceWithAbort } from "#internal/session/keep-alive"
 import { readCachedToken } from "#internal/session/profile/cached-token"
@@ -69,6 +70,7 @@ export class SharedLogin implements TokenSource {
   /** The last token, and the version of the login's files from which it came. */
   #known: { readonly token: Token | null; readonly version: string } = { token: null, version: "" }
   #asking: Promise<Token> | null = null
+  readonly #pauses = new EndpointPauses()
   readonly #log = openLog(undefined)
   /** When more rights were last requested, by their scopes. */
   readonly #requestedAt = new Map<string, number>()
@@ -104,8 +106,15 @@ export class SharedLogin implements TokenSource {
     if (refused === null || current === null) return this.#logIn({ challenge: header }, asking)
     if (current.accessToken !== refused.accessToken) return current
     this.#log?.info("the MCP server rejected the access token")
+    const endpoint = endpointIn(asking)
+    if (this.#pauses.isPaused(endpoint)) return null
     const next = await this.#ask({ rejected: fingerprintOf(refused.accessToken) }, asking)
+    this.#pauses.refreshed(endpoint, refused.accessToken, next)
     return next.accessToken === refused.accessToken ? null : next
+  }
+
+  responded({ accessToken }: Token, status: number, asking: TokenRequestContext): void {
+    this.#pauses.responded(endpointIn(asking), accessToken, status)
   }
 
   onLogout(ended: () => void): () => void {
@@ -189,6 +198,9 @@ export class SharedLogin implements TokenSource {
     )
   }
 }
+
+/** All requests of one login go to the same origin and path. */
+const endpointIn = ({ method }: TokenRequestContext): Endpoint => endpointOf(method, "/")
 
 const loginEnded = (): QuorateError => loginError("LOGIN_REQUIRED", "the login is no longer valid")
 

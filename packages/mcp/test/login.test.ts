@@ -74,6 +74,21 @@ test("a token that the server rejects before its end costs one refresh for all p
   expect(someone.pages.count).toBe(1)
 })
 
+test("a server that rejects a new token too causes no further refresh, until it has accepted one", async () => {
+  const remote = await remoteServer()
+  const [http] = machine(remote.url).clients as [HttpClient]
+  await call(http)
+
+  remote.refusesAll = true
+  expect([await call(http), await call(http)]).toEqual([401, 401])
+  expect(remote.as.counters().refreshes).toBe(1)
+
+  remote.refusesAll = false
+  await call(http)
+  remote.refuse(remote.calls.at(-1) ?? "")
+  expect(await call(http)).toBe(200)
+})
+
 test(
   "a token that expires normally is refreshed once for all programs",
   { tags: "long" },

@@ -6,18 +6,22 @@
 
 import { isQuorateError, withErrorMessage } from "../../core/base/errors.ts"
 import { requestHeaders, type TokenToSend, wantsNewDpopProof } from "./authorization.ts"
+import { endpointOf, type EndpointPauses } from "./endpoint-pauses.ts"
 import { originGuard, type Origins } from "./origins.ts"
 import { deservesLastAttempt, RejectedTokens, type AccessTokenSource } from "./rejected-tokens.ts"
 
 /**
  * Makes a `fetch` for one session. A caller's signal ends the wait for a token and the request
  * itself, but never a refresh in progress.
+ *
+ * @param pauses for several functions that share them.
  */
 export function fetchWith(
   session: AccessTokenSource<TokenToSend>,
   origins: Origins = null,
+  pauses?: EndpointPauses,
 ): typeof fetch {
-  const rejected = new RejectedTokens(session)
+  const rejected = new RejectedTokens(session, pauses)
   const checkOrigin = originGuard(origins)
   return async (input, init = {}) => {
     checkOrigin(urlOf(input), init)
@@ -35,23 +39,32 @@ export function fetchWith(
       discardBody(response)
       response = await sendWithToken(copy(), init, token, response)
     }
+    const endpoint = endpointOf(methodOf(input, init), urlOf(input))
+    rejected.responded(endpoint, token.accessToken, response.status)
+    const resend = async (again: typeof input, next: TokenToSend): Promise<Response> => {
+      const answer = await sendWithToken(again, init, next)
+      rejected.responded(endpoint, next.accessToken, answer.status)
+      return answer
+    }
     const replace = async (used: TokenToSend, refused: Response): Promise<TokenToSend | null> => {
       // The token is replaced even if the request can't be repeated, so that the next request is
       // not rejected as well. The caller gets the 401.
-      const next = await rejected.replace(used.accessToken, wait).catch((error: unknown) => {
-        if (canRepeat) throw withResponse(error, refused)
-        return used
-      })
+      const next = await rejected
+        .replace(used.accessToken, wait, endpoint)
+        .catch((error: unknown) => {
+          if (canRepeat) throw withResponse(error, refused)
+          return used
+        })
       if (!canRepeat || next.accessToken === used.accessToken) return null
       discardBody(refused)
       return next
     }
     const second = response.status === 401 ? await replace(token, response) : null
     if (second === null) return response
-    if (!deservesLastAttempt(second)) return sendWithToken(input, init, second)
-    response = await sendWithToken(copy(), init, second)
+    if (!deservesLastAttempt(second)) return resend(input, second)
+    response = await resend(copy(), second)
     const third = response.status === 401 ? await replace(second, response) : null
-    return third === null ? response : sendWithToken(input, init, third)
+    return third === null ? response : resend(input, third)
   }
 }
 
@@ -75,6 +88,10 @@ function urlOf(input: string | URL | Request): string {
   return input instanceof Request ? input.url : String(input)
 }
 
+function methodOf(input: string | URL | Request, init: RequestInit): string {
+  return (init.method ?? (input instanceof Request ? input.method : "GET")).toUpperCase()
+}
+
 function sendWithToken(
   input: string | URL | Request,
   init: RequestInit,
@@ -83,8 +100,7 @@ function sendWithToken(
 ): Promise<Response> {
   const request = input instanceof Request ? input : null
   const headers = new Headers(init.headers ?? request?.headers)
-  const method = (init.method ?? request?.method ?? "GET").toUpperCase()
-  const own = requestHeaders(token, { url: urlOf(input), method }, refused)
+  const own = requestHeaders(token, { url: urlOf(input), method: methodOf(input, init) }, refused)
   for (const [name, value] of Object.entries(own)) headers.set(name, value)
   return fetch(input, { ...init, headers })
 }

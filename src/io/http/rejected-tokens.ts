@@ -4,8 +4,11 @@
  * yet.
  *
  * An API may reject every token, because it has a fault or the account has no rights there. That
- * must not cause a refresh for each request, so there are at most five refreshes a minute.
+ * must not cause a refresh for each request, so there are at most five refreshes a minute. A
+ * client that names the endpoint and reports its responses also gets that endpoint's backoff.
  */
+
+import { type AccessToken, type Endpoint, EndpointPauses } from "./endpoint-pauses.ts"
 
 const REFRESHES_MAX = 5
 const WITHIN_MS = 60_000
@@ -30,23 +33,39 @@ export function deservesLastAttempt(replacement: object): boolean {
 }
 
 /** Each client of a session has its own instance. */
-export class RejectedTokens<T extends { readonly accessToken: string }> {
+export class RejectedTokens<T extends AccessToken> {
+  readonly #pauses: EndpointPauses
   readonly #session: AccessTokenSource<T>
   #refreshedAtMs: readonly number[] = []
   #lastRejected: string | null = null
 
-  constructor(session: AccessTokenSource<T>) {
+  constructor(session: AccessTokenSource<T>, pauses: EndpointPauses = new EndpointPauses()) {
     this.#session = session
+    this.#pauses = pauses
+  }
+
+  /** See `EndpointPauses.responded`. */
+  responded(endpoint: Endpoint, accessToken: string, status: number): void {
+    this.#pauses.responded(endpoint, accessToken, status)
   }
 
   /**
    * Returns the token for the second attempt, and refreshes it first if there is no newer one yet.
    * If no further refresh is allowed now, returns the rejected token, and the 401 stands.
+   *
+   * @param endpoint where the token was rejected, if the client can see that.
    */
-  async replace(rejected: string, wait: Pick<TokenOptions, "signal"> = {}): Promise<T> {
+  async replace(
+    rejected: string,
+    wait: Pick<TokenOptions, "signal"> = {},
+    endpoint?: Endpoint,
+  ): Promise<T> {
     const current = await this.#session.getToken(wait)
-    if (current.accessToken !== rejected || !this.#mayRefresh(rejected)) return current
-    return this.#session.getToken({ ...wait, rejected })
+    const isPaused = endpoint !== undefined && this.#pauses.isPaused(endpoint)
+    if (current.accessToken !== rejected || isPaused || !this.#mayRefresh(rejected)) return current
+    const next = await this.#session.getToken({ ...wait, rejected })
+    if (endpoint !== undefined) this.#pauses.refreshed(endpoint, rejected, next)
+    return next
   }
 
   /**

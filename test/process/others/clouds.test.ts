@@ -20,9 +20,10 @@ import {
 import { expect, test } from "vitest"
 
 import { roleCredentials } from "../../../packages/adapters/src/aws-role.ts"
-import { tokenProvider } from "../../../packages/adapters/src/aws-token.ts"
+import { type TokenProvider, tokenProvider } from "../../../packages/adapters/src/aws-token.ts"
 import { tokenCredential } from "../../../packages/adapters/src/azure.ts"
 import type { Session } from "../../../src/index.ts"
+import { rejectingEndpoint } from "../../helpers/rejecting-endpoint.ts"
 import { loggedIn, server } from "../../session/profiles.ts"
 import { api, type Api } from "../../../packages/adapters/test/api.ts"
 import { SECRET, sts } from "../../../packages/adapters/test/sts.ts"
@@ -75,23 +76,27 @@ test("Azure clients whose requests are all rejected cause one refresh, and use e
   expect(new Set(last)).toEqual(new Set([`Bearer ${accessToken}`]))
 })
 
-test("five AWS operations whose bearer token is rejected cause one refresh", async () => {
-  const as = await server()
-  const { session } = await loggedIn(as)
-  const target = await api({ answer: (_, response) => response.end("<Arn/>") })
-  const token = tokenProvider(session)
+function bearerClient(token: TokenProvider, endpoint: string): STSClient {
   // Clients of services that use bearer tokens ask once for operations that begin together.
   const shared = memoizeIdentityProvider(token, isIdentityExpired, doesIdentityRequireRefresh)
   const schemeId = "smithy.api#httpBearerAuth"
   const client = new STSClient({
     region: "eu-central-1",
-    endpoint: target.url,
+    endpoint,
     httpAuthSchemes: [
       { schemeId, identityProvider: () => shared, signer: new HttpBearerAuthSigner() },
     ],
     httpAuthSchemeProvider: () => [{ schemeId }],
   })
   client.middlewareStack.use(token)
+  return client
+}
+
+test("five AWS operations whose bearer token is rejected cause one refresh", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await api({ answer: (_, response) => response.end("<Arn/>") })
+  const client = bearerClient(tokenProvider(session), target.url)
   await client.send(new GetCallerIdentityCommand())
   target.refuse((await session.getToken()).accessToken)
 
@@ -100,6 +105,18 @@ test("five AWS operations whose bearer token is rejected cause one refresh", asy
   expect(as.counters().posts).toBe(1)
   const refused = target.seen.filter(({ status }) => status === 401)
   expect([refused.length, target.seen.length]).toEqual([5, 11])
+})
+
+test("an AWS endpoint that rejects a new bearer token too causes no refresh at its next 401", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const { answer, expectPause } = rejectingEndpoint()
+  const { url } = await api({ answer })
+  const token = tokenProvider(session)
+  const send = (path: string): Promise<unknown> =>
+    bearerClient(token, url + path).send(new GetCallerIdentityCommand())
+
+  await expectPause(send, () => as.counters().posts)
 })
 
 test("AWS credentials of a role: a token that STS rejects is refreshed once", async () => {
