@@ -2,24 +2,28 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http"
 
-import { expect } from "vitest"
+/** After a 401, another there, one elsewhere, another at the first, a success, and a 401. */
+export const REFRESHES_WITH_PAUSE: readonly number[] = [1, 1, 2, 2, 2, 3]
 
 export interface RejectingEndpoint {
   /** The API's handler. */
   readonly answer: (request: IncomingMessage, response: ServerResponse) => void
   /**
-   * Checks that 401s for a new token stop the refreshes until the next success, and only there.
+   * Returns the number of refreshes after each request of the story.
    *
    * @param send makes a request to that path below the API's URL, which may fail.
    */
-  expectPause(send: (path: string) => Promise<unknown>, refreshes: () => number): Promise<void>
+  readonly play: (
+    send: (path: string) => Promise<unknown>,
+    refreshes: () => number,
+  ) => Promise<readonly number[]>
 }
 
 export function rejectingEndpoint(): RejectingEndpoint {
   let status = 401
   return {
     answer: (_, response) => void response.writeHead(status).end(),
-    async expectPause(send, refreshes) {
+    async play(send, refreshes) {
       const counts: number[] = []
       const steps = [
         ["a?1", 401],
@@ -34,7 +38,7 @@ export function rejectingEndpoint(): RejectingEndpoint {
         await send(path).catch(() => {})
         counts.push(refreshes())
       }
-      expect(counts).toEqual([1, 1, 2, 2, 2, 3])
+      return counts
     },
   }
 }

@@ -136,7 +136,7 @@ test("a recovery is offered only after half a minute, and a sleep starts the wai
   const shown = watch(home, last)
   await home.runFor(60_000)
 
-  const open = "Connecting... Open m1 or m2, or check the network."
+  const open = "Connecting... Open m1 or m2, or check the network and the firewall."
   expect(shown).toEqual(["5 s: Connecting...", `14 s: ${open}`, `30 s: ${open} [recover]`])
 
   last.sleep()

@@ -227,3 +227,40 @@ test("only the device that the server has blocked is told to change its network"
   ])
   expect(describeStage(desk.status()).detail).toContain("failed on m1")
 })
+
+test.for([
+  ["deleted", "desk"],
+  ["deleted", "laptop"],
+  ["rolled back", "desk"],
+  ["rolled back", "laptop"],
+] as const)(
+  "an object that was %s is repaired once the warning is gone, if the %s starts first",
+  { tags: "long" },
+  async ([fault, first]) => {
+    const apart = await Apart.paired()
+    const { desk, home, laptop, storage } = apart
+    const { object } = storage
+    await apart.visits(desk, laptop, desk)
+    storage.object = fault === "deleted" ? null : object
+    expect(await apart.visits(apart[first])).toEqual([false])
+    for (const device of [desk, laptop]) device.place = "home"
+    await apart.on(apart[first])
+    await home.runFor(5_000)
+    expect(
+      describeStage(apart[first].status()).action ??
+        describeStage(apart[first].status()).advice?.text,
+    ).toContain("until no status shows a warning")
+    await apart.on(first === "desk" ? laptop : desk)
+    const isSilent = (): boolean =>
+      [desk, laptop].every((one) => {
+        const { precautions, steps } = advise(one.status())
+        return one.status().quorum && precautions.length + steps.length === 0
+      })
+
+    await home.runUntil(isSilent, home.nowMs + 60_000)
+    apart.part()
+
+    expect(await apart.visits(desk, laptop)).toEqual([true, true])
+    expect(apart.harm).toEqual([])
+  },
+)

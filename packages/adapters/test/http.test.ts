@@ -9,7 +9,10 @@ import { attachSession } from "../src/axios.ts"
 import { fetchFor } from "../src/fetch.ts"
 import { SessionAuthClient } from "../src/google.ts"
 import type { Session } from "../../../src/session/types.ts"
-import { rejectingEndpoint } from "../../../test/helpers/rejecting-endpoint.ts"
+import {
+  REFRESHES_WITH_PAUSE,
+  rejectingEndpoint,
+} from "../../../test/helpers/rejecting-endpoint.ts"
 import { loggedIn, server } from "../../../test/session/profiles.ts"
 import { api } from "./api.ts"
 
@@ -258,10 +261,12 @@ test.for(Object.entries(CLIENTS))(
   async ([, clientOf]) => {
     const as = await server()
     const { session } = await loggedIn(as)
-    const { answer, expectPause } = rejectingEndpoint()
+    const { answer, play } = rejectingEndpoint()
     const { url } = await api({ answer })
 
-    await expectPause(clientOf(session, url), () => as.counters().posts)
+    expect(await play(clientOf(session, url), () => as.counters().posts)).toEqual(
+      REFRESHES_WITH_PAUSE,
+    )
   },
 )
 

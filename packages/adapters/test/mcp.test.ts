@@ -13,7 +13,10 @@ import { authProvider } from "../src/mcp-client.ts"
 import { transportAuth } from "../src/mcp-sdk.ts"
 import { cloneEachResponse } from "../../../test/helpers/cloning-fetch.ts"
 import { mockedServer } from "../../../test/helpers/mocked-server.ts"
-import { rejectingEndpoint } from "../../../test/helpers/rejecting-endpoint.ts"
+import {
+  REFRESHES_WITH_PAUSE,
+  rejectingEndpoint,
+} from "../../../test/helpers/rejecting-endpoint.ts"
 import { directory, loggedIn, open, server } from "../../../test/session/profiles.ts"
 import { visit } from "../../../test/process/cli/person.ts"
 import { api, type Api, type ApiOptions } from "./api.ts"
@@ -116,7 +119,7 @@ test("the MCP adapter (SDK 1) repeats a request although a wrapper has cloned it
 test("the MCP adapter (SDK 1) causes no refresh at the next 401 of an endpoint that rejects a new token too", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
-  const { answer, expectPause } = rejectingEndpoint()
+  const { answer, play } = rejectingEndpoint()
   const { url } = await api({ answer })
   const auth = transportAuth(session, new OwnProvider(url))
   const send = async (path: string): Promise<Response> => {
@@ -124,7 +127,7 @@ test("the MCP adapter (SDK 1) causes no refresh at the next 401 of an endpoint t
     return auth.fetch(url + path, { headers: { authorization } })
   }
 
-  await expectPause(send, () => as.counters().posts)
+  expect(await play(send, () => as.counters().posts)).toEqual(REFRESHES_WITH_PAUSE)
 })
 
 test("the MCP adapter (SDK 1) shows no token to a server that rejects the application's own credentials", async () => {

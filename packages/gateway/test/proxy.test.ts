@@ -16,7 +16,10 @@ import { Readable } from "node:stream"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { parseUpstream } from "../src/proxy.ts"
-import { rejectingEndpoint } from "../../../test/helpers/rejecting-endpoint.ts"
+import {
+  REFRESHES_WITH_PAUSE,
+  rejectingEndpoint,
+} from "../../../test/helpers/rejecting-endpoint.ts"
 import { say, type Served, served } from "./gateways.ts"
 
 /** Long enough on a busy machine. */
@@ -293,13 +296,15 @@ test("the gateway's proxy makes a third attempt if the second token came from an
 })
 
 test("the gateway's proxy causes no refresh at the next 401 of an endpoint that rejects a new token too", async () => {
-  const { answer, expectPause } = rejectingEndpoint()
+  const { answer, play } = rejectingEndpoint()
   const one = await behind(answer)
 
-  await expectPause(
-    (path) => one.ask(`/upstream/${path}`),
-    () => one.as.counters().posts,
-  )
+  expect(
+    await play(
+      (path) => one.ask(`/upstream/${path}`),
+      () => one.as.counters().posts,
+    ),
+  ).toEqual(REFRESHES_WITH_PAUSE)
 })
 
 test("the gateway's proxy streams bodies of any size both ways, until the API ends the request", async () => {

@@ -42,6 +42,19 @@ export type StorageTexts = Readonly<
   }
 >
 
+/** The problems whose fix is to connect the devices. */
+export const MEETING_REPAIRS: ReadonlySet<string> = new Set<StorageProblem>([
+  "missing",
+  "rolled_back",
+  "unreadable",
+  "outdated",
+  "device_behind",
+])
+
+/** The repair takes several calls of the storage, so a short connection may not be enough. */
+const UNTIL_REPAIRED_EN = "and keep them on until no status shows a warning about the storage"
+const UNTIL_REPAIRED_ZH = "并保持开机，直到各设备的状态中不再有关于存储的警告"
+
 export const STORAGE_EN: StorageTexts = {
   not_configured: ["its URL is missing here", "use the same URL as on the other device"],
   pending: [
@@ -103,20 +116,23 @@ export const STORAGE_EN: StorageTexts = {
   ],
   missing: [
     "its object isn't at this URL",
-    "use the same URL on each device. If the object was deleted, connect the devices once",
+    `use the same URL on each device. If the object was deleted, connect the devices once, ${UNTIL_REPAIRED_EN}`,
   ],
-  rolled_back: ["the storage was restored to an earlier state", "connect the devices once"],
+  rolled_back: [
+    "the storage was restored to an earlier state",
+    `connect the devices once, ${UNTIL_REPAIRED_EN}`,
+  ],
   unreadable: [
     "this device may have been removed while it was off. Otherwise the object is from a device that it hasn't met, or is damaged",
-    "open your other devices in the same network. This one then continues, or learns of its removal and can join again",
+    `open your other devices in the same network, ${UNTIL_REPAIRED_EN}. This one then continues, or learns of its removal and can join again`,
   ],
   outdated: [
     "its object claims to be from a newer version of quorate",
-    "update quorate on this device. If no device has a newer version, connect all devices once",
+    `update quorate on this device. If no device has a newer version, connect all devices once, ${UNTIL_REPAIRED_EN}`,
   ],
   device_behind: [
     "this profile was restored from a backup, or has missed a recovery",
-    "connect the devices once",
+    `connect the devices once, ${UNTIL_REPAIRED_EN}`,
   ],
   unknown: "update quorate on this device",
 }
@@ -185,18 +201,21 @@ export const STORAGE_ZH: StorageTexts = {
   ],
   missing: [
     "此 URL 下没有它的对象",
-    "请在每台设备上使用相同的 URL。如果对象已被删除，请让设备互相连接一次",
+    `请在每台设备上使用相同的 URL。如果对象已被删除，请让设备互相连接一次，${UNTIL_REPAIRED_ZH}`,
   ],
-  rolled_back: ["存储已被恢复到较早的状态", "请让设备互相连接一次"],
+  rolled_back: ["存储已被恢复到较早的状态", `请让设备互相连接一次，${UNTIL_REPAIRED_ZH}`],
   unreadable: [
     "此设备可能在关机期间已被移除。否则，该对象来自它尚未连接过的设备，或已损坏",
-    "请在同一网络中打开其他设备。之后此设备会继续工作，或得知已被移除并可重新加入",
+    `请在同一网络中打开其他设备，${UNTIL_REPAIRED_ZH}。之后此设备会继续工作，或得知已被移除并可重新加入`,
   ],
   outdated: [
     "它的对象声称来自较新版本的 quorate",
-    "请在此设备上更新 quorate。如果没有设备使用更新的版本，请让所有设备互相连接一次",
+    `请在此设备上更新 quorate。如果没有设备使用更新的版本，请让所有设备互相连接一次，${UNTIL_REPAIRED_ZH}`,
   ],
-  device_behind: ["此配置是从备份恢复的，或错过了一次恢复操作", "请让设备互相连接一次"],
+  device_behind: [
+    "此配置是从备份恢复的，或错过了一次恢复操作",
+    `请让设备互相连接一次，${UNTIL_REPAIRED_ZH}`,
+  ],
   unknown: "请在此设备上更新 quorate",
 }
 

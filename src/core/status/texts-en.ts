@@ -141,9 +141,10 @@ export const EN = {
     app_outdated: "Update this application.",
     slow_answer: "Check the network.",
     removed: "Invite it again from another device.",
-    restored: "If this login has another device, open it, so that the two connect once.",
+    restored:
+      "If this login has another device, open it, so that the two connect once. Keep both on until this message disappears.",
     false_state: "Find out which program it runs, or remove it.",
-    no_quorum: "Open {device}, or check the network.",
+    no_quorum: "Open {device}, or check the network and the firewall.",
     outdated_member: "Update quorate on {device}.",
     outdated: "Update quorate, then restart this application.",
     no_full_member: "Open a device that may refresh.",
@@ -258,9 +259,9 @@ export const EN_SETUP = {
     "finish-setup-here":
       "The storage witness isn't set up yet. This device has to stay on until the setup is done.",
     "finish-votes": "The votes are being changed. Keep this device on until that is done.",
-    meet: "{device} may get no more tokens until it has met the new device. Have both on at the same time, in the same network.",
+    meet: "{device} may get no more tokens until it has met the new device. Have both on in the same network until this message disappears. If it stays, a firewall may block quorate's TCP port.",
     "remove-replaced":
-      "If the new device replaces {device}, as after a reinstall, remove {device} while another device is on. Otherwise have them on at the same time once.",
+      "If the new device replaces {device}, as after a reinstall, remove {device} while another device is on. Otherwise have them on at the same time, until this message disappears.",
     "stay-near":
       "This device has no vote beside the storage witness, so it gets new tokens only while it can reach {device}.",
     "prepare-inviter":

@@ -31,7 +31,7 @@ import {
   startInvitationNode,
 } from "../../io/network/invitation-node.ts"
 import { type CodeMessage, parseCodeMessage } from "../../io/wire/pairing.ts"
-import { INVITER_UNREACHABLE_HINT } from "./ticket-client.ts"
+import { inviterUnreachableHint } from "./ticket-client.ts"
 
 const SEED_BYTES = 32
 /**
@@ -142,7 +142,7 @@ export async function fetchTicketForCode(text: string, signal?: AbortSignal): Pr
     throw retryableError(
       "TIMEOUT",
       `no device responds at ${address} (${knocked.codes.join(", ") || "unknown"})`,
-      `${INVITER_UNREACHABLE_HINT} The code can still be used`,
+      `${inviterUnreachableHint([address])} The code can still be used`,
     )
   }
   if (knocked.type !== "open") {

@@ -19,6 +19,7 @@ import {
   joinStatement,
   parseJoinReply,
 } from "../../io/wire/pairing.ts"
+import { portsOf } from "../devices/ports.ts"
 import type { Inviter } from "../types.ts"
 import { withNewerFields } from "./prepare-join.ts"
 
@@ -43,9 +44,14 @@ export interface JoinWithTicketResult {
  * may accept connections, and remembers a "Cancel" permanently. macOS doesn't let every program
  * connect to the local network.
  */
-export const INVITER_UNREACHABLE_HINT: string =
-  "Check that both devices are on the same network, and that their " +
-  "firewalls allow quorate (on macOS, see Privacy & Security)."
+export function inviterUnreachableHint(addresses: readonly string[]): string {
+  const ports = portsOf(addresses).join(" and ")
+  return (
+    "Check that both devices are on the same network, and that their " +
+    "firewalls allow quorate (on macOS, see Privacy & Security)." +
+    (ports === "" ? "" : ` The inviter's firewall must allow incoming TCP port ${ports}.`)
+  )
+}
 
 /** The inviting device's cluster waits up to 30 s for its quorum. */
 const DECISION_MS = 40_000
@@ -174,7 +180,7 @@ function notOpen(
       return retryableError(
         "TIMEOUT",
         message,
-        `${INVITER_UNREACHABLE_HINT} The ticket is valid until ${until} by the inviter's clock. If only the inviter can reach this device, call \`invite({ dial })\` there`,
+        `${inviterUnreachableHint(addresses)} The ticket is valid until ${until} by the inviter's clock. If only the inviter can reach this device, call \`invite({ dial })\` there`,
       )
     }
     default:

@@ -3,7 +3,6 @@
  * the only file that knows all of them, and the only one that loads the network.
  */
 
-import { createHash } from "node:crypto"
 import { join, resolve } from "node:path"
 
 import { tryOrNull } from "../../core/base/errors.ts"
@@ -43,6 +42,7 @@ import { sqliteJournal } from "../../io/storage/sqlite-journal.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
 import { callListener } from "../call-listener.ts"
 import { discovery } from "../devices/discovery.ts"
+import { firstPort } from "../devices/ports.ts"
 import { isSuperseded } from "../profile/app-versions.ts"
 import { blobText } from "../profile/blob-text.ts"
 import { keepTokenCache } from "../profile/cached-token.ts"
@@ -147,18 +147,6 @@ function network(
   })
   memberPort?.attach(transport)
   return transport
-}
-
-/** Below the ports that systems give to outgoing connections. */
-const PORTS = { first: 20_000, count: 12_000 }
-
-/**
- * Always the same port for the same member. Other devices then find it where it was, even if it was
- * restored from a time when it had no other device.
- */
-function firstPort(key: string): string {
-  const number = createHash("sha256").update(key).digest().readUInt32BE()
-  return String(PORTS.first + (number % PORTS.count))
 }
 
 const ANY_PORT = /\/tcp\/0$/

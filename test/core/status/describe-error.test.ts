@@ -43,7 +43,7 @@ describe("an error in words for people", () => {
       errorWith("TIMEOUT", "retryable", "no_quorum"),
       "Connecting...",
       "too few devices can be reached to agree on the next token",
-      "Open another device of this login, or check the network.",
+      "Open another device of this login, or check the network and the firewall.",
     ],
     [
       "a login that the server refused says why, and that it is over",

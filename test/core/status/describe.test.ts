@@ -37,7 +37,7 @@ test.each([
 
   expect(describeStage(status).title).toBe(`Log in on this device to continue, or open ${names}`)
   expect(describeStage({ ...status, standby: undefined }).action).toBe(
-    `Open ${names}, or check the network.`,
+    `Open ${names}, or check the network and the firewall.`,
   )
 })
 

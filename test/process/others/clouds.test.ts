@@ -23,7 +23,7 @@ import { roleCredentials } from "../../../packages/adapters/src/aws-role.ts"
 import { type TokenProvider, tokenProvider } from "../../../packages/adapters/src/aws-token.ts"
 import { tokenCredential } from "../../../packages/adapters/src/azure.ts"
 import type { Session } from "../../../src/index.ts"
-import { rejectingEndpoint } from "../../helpers/rejecting-endpoint.ts"
+import { REFRESHES_WITH_PAUSE, rejectingEndpoint } from "../../helpers/rejecting-endpoint.ts"
 import { loggedIn, server } from "../../session/profiles.ts"
 import { api, type Api } from "../../../packages/adapters/test/api.ts"
 import { SECRET, sts } from "../../../packages/adapters/test/sts.ts"
@@ -110,13 +110,13 @@ test("five AWS operations whose bearer token is rejected cause one refresh", asy
 test("an AWS endpoint that rejects a new bearer token too causes no refresh at its next 401", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
-  const { answer, expectPause } = rejectingEndpoint()
+  const { answer, play } = rejectingEndpoint()
   const { url } = await api({ answer })
   const token = tokenProvider(session)
   const send = (path: string): Promise<unknown> =>
     bearerClient(token, url + path).send(new GetCallerIdentityCommand())
 
-  await expectPause(send, () => as.counters().posts)
+  expect(await play(send, () => as.counters().posts)).toEqual(REFRESHES_WITH_PAUSE)
 })
 
 test("AWS credentials of a role: a token that STS rejects is refreshed once", async () => {

@@ -67,6 +67,23 @@ test("`status` warns if the server will end the login within days", () => {
   expect(shown(30)).not.toContain("login   ")
 })
 
+test("`status` names the ports and a firewall only while the user has to connect the devices", () => {
+  const ports = { own: ["21000"], others: new Map([["z6MkB", ["4001"]]]) }
+  const row = (change: Partial<ClusterStatus>): string | undefined =>
+    statusText({ ...WELL, members: [LAPTOP!, DESK!], ...change }, { ...look, columns: 200, ports })
+      .split("\n")
+      .find((line) => line.startsWith("  ports"))
+  const cutOff = { stage: "connecting", cause: "no_quorum", quorum: false, since: 0 } as const
+  const expected =
+    '  ports        A firewall may block the connection: allow incoming TCP port 4001 on "desk", and port 21000 on this device.'
+
+  expect(row(cutOff)).toBe(expected)
+  expect(row({ storageWitness: "missing" })).toBe(expected)
+  expect(row({})).toBeUndefined()
+  expect(row({ ...cutOff, since: look.nowMs })).toBeUndefined()
+  expect(row({ storageWitness: "missing", members: HERE })).toBeUndefined()
+})
+
 test("`status` shows first what the user has to do, and leaves out which device would take over", () => {
   const status = {
     ...WELL,

@@ -61,7 +61,7 @@ export function possibleMeetingText({ members, storageWitness }: Cluster): strin
   const away = staying.filter(({ connected }) => connected !== true)
   if (hasEndorsements(members)) return null
   if (storageWitness === undefined || staying.length < 2 || away.length === 0) return null
-  return `If ${quotedNames(away)} has never been on together with the other devices, it may get no tokens until it has met them. Have them on at the same time once, in the same network.`
+  return `If ${quotedNames(away)} has never been on together with the other devices, it may get no tokens until it has met them. Have them on in the same network, until \`quorate devices\` there shows the others as connected.`
 }
 
 /** Says which devices have to meet if this member leaves. Null if all know each other. */
