@@ -29,7 +29,6 @@ import {
 } from "./alone.ts"
 import { absentDevices, isFull, isVoter, mayRefresh, namesOf, otherDevices } from "./devices.ts"
 import { isInTrouble, type Stage } from "./stage.ts"
-import { MEETING_REPAIRS } from "./storage-texts.ts"
 import { EN } from "./texts-en.ts"
 import type { Reason } from "./texts.ts"
 import { hasTrait } from "./traits.ts"
@@ -49,20 +48,6 @@ export function advise(status: AdviceStatus, circumstances: Circumstances = {}):
   const urgent = precautions.filter((one) => precedesLogin(one, reason))
   const others = precautions.filter((one) => !urgent.includes(one))
   return { reason, storageProblem, steps, precautions: [...stay, ...urgent, ...grants, ...others] }
-}
-
-const MEETING_STEPS: ReadonlySet<Step["type"]> = new Set(["open", "open-holder", "meet"])
-
-/** True if the advice is to connect this device to another one, which a firewall may prevent. */
-export function advisesMeeting({
-  precautions,
-  steps,
-}: Pick<Advice, "precautions" | "steps">): boolean {
-  const needsMeeting = (one: Precaution): boolean =>
-    one.type === "fix-storage"
-      ? MEETING_REPAIRS.has(one.problem)
-      : (one.type === "meet" || one.type === "finish-setup") && one.devices.length > 0
-  return steps.some(({ type }) => MEETING_STEPS.has(type)) || precautions.some(needsMeeting)
 }
 
 /** An application shows only the first precaution, and a login for a scope needs a quorum. */

@@ -42,15 +42,6 @@ export type StorageTexts = Readonly<
   }
 >
 
-/** The problems whose fix is to connect the devices. */
-export const MEETING_REPAIRS: ReadonlySet<string> = new Set<StorageProblem>([
-  "missing",
-  "rolled_back",
-  "unreadable",
-  "outdated",
-  "device_behind",
-])
-
 /** The repair takes several calls of the storage, so a short connection may not be enough. */
 const UNTIL_REPAIRED_EN = "and keep them on until no status shows a warning about the storage"
 const UNTIL_REPAIRED_ZH = "并保持开机，直到各设备的状态中不再有关于存储的警告"

@@ -3,7 +3,7 @@
 import { type QuorateError, withErrorMessage } from "../../core/base/errors.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { AdviceStatus } from "../../core/status/advice-types.ts"
-import { advise, advisesMeeting, afterWaiting } from "../../core/status/advice.ts"
+import { advisedMeeting } from "../../core/status/meeting.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 
 export async function withPortHint(
@@ -14,7 +14,7 @@ export async function withPortHint(
 ): Promise<QuorateError> {
   const { hint, kind, message, statusCause } = error
   if (kind !== "retryable" || statusCause === undefined || hint === undefined) return error
-  if (!advisesMeeting({ ...advise(afterWaiting(status)), precautions: [] })) return error
+  if (advisedMeeting(status) !== "now") return error
   // A session that opens needs none of that code. After an update it may be gone.
   const ports = await import("./ports.ts").catch(() => null)
   const firewall = ports?.firewallHint(status, ports.readPorts(directory, key)) ?? null

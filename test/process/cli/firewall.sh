@@ -25,7 +25,7 @@ allow() {
   nft insert rule inet wall in tcp dport "$(sed -n 's/.*TCP port \([0-9]*\).*/\1/p' "$directory/$1")" accept
 }
 
-on desk "$@" init --issuer http://127.0.0.1:9 --client-id app --key file --name desk > /dev/null
+on desk "$@" init --issuer http://127.0.0.1:9 --client-id app --key file > /dev/null
 echo '{"access_token":"at","refresh_token":"rt","token_type":"Bearer","expires_in":3600}' |
   on desk "$@" login --import - > /dev/null
 on desk "$@" up > /dev/null

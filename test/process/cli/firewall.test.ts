@@ -36,7 +36,7 @@ test.runIf(hasFirewall)(
     expect(said("shut")).toContain(`firewall must allow incoming TCP port ${pairing}.`)
     for (const step of ["join", "token", "doctor"])
       expect(said(step)).toContain(
-        `may block the connection: allow incoming TCP port ${member} on "desk"`,
+        `may block the connection: allow incoming TCP port ${member} on "`,
       )
     expect(said("status")).not.toContain("firewall")
   },

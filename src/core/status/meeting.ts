@@ -1,0 +1,34 @@
+/** Whether the advice is to connect this device to an absent one, which a firewall may prevent. */
+
+import type { AdviceStatus, Precaution, Step } from "./advice-types.ts"
+import { advise, afterWaiting } from "./advice.ts"
+import { absentDevices } from "./devices.ts"
+import type { StorageProblem } from "./storage-texts.ts"
+
+const STEPS: ReadonlySet<Step["type"]> = new Set(["open", "open-holder", "meet"])
+/** The problems whose fix is to connect the devices. */
+const REPAIRS: ReadonlySet<string> = new Set<StorageProblem>([
+  "missing",
+  "rolled_back",
+  "unreadable",
+  "outdated",
+  "device_behind",
+])
+
+/** Returns `now` if the next token depends on it, and `in-advance` if it is a precaution. */
+export function advisedMeeting(status: AdviceStatus): "now" | "in-advance" | null {
+  if (absentDevices(status).length === 0) return null
+  // A device that has just joined reports `starting` until it has heard from its cluster.
+  const cause = status.cause === "starting" ? null : status.cause
+  const { precautions, steps } = advise(
+    status.quorum === false ? afterWaiting({ ...status, cause }) : status,
+  )
+  if (steps.some(({ type }) => STEPS.has(type))) return "now"
+  return precautions.some(needsMeeting) ? "in-advance" : null
+}
+
+function needsMeeting(precaution: Precaution): boolean {
+  if (precaution.type === "fix-storage") return REPAIRS.has(precaution.problem)
+  const { type } = precaution
+  return (type === "meet" || type === "finish-setup") && precaution.devices.length > 0
+}
