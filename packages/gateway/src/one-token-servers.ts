@@ -9,8 +9,8 @@ import { systemClock } from "#internal/io/machine/clock"
 import { discover } from "#internal/io/oauth/metadata"
 import type { LoginFacts } from "#plugin/handover"
 
-/** How long a program's request waits for the metadata, in ms. */
-const WAIT_MS = 4_000
+/** How long the first requests wait for the metadata, in ms. Most servers respond within it. */
+const WAIT_MS = 500
 /** The pause before a server without metadata, or an unreachable one, is asked again, in ms. */
 const RETRY_MS = 60_000
 
@@ -18,20 +18,25 @@ interface Lookup {
   readonly hasOneToken: Promise<boolean>
   /** On the monotonic clock. Infinity unless the lookup has failed. */
   retryAtMs: number
-  readonly waitsUntilMs: number
+  /** Null if the server has failed before. It would otherwise affect a request every minute. */
+  readonly waitsUntilMs: number | null
 }
 
 export class OneTokenServers {
   readonly #byIssuer = new Map<string, Lookup>()
 
-  /** False if the server is of another kind, or if that isn't known yet. Never rejects. */
-  async includes({ format, hasOneToken, server }: LoginFacts): Promise<boolean> {
+  /**
+   * False if the server is of another kind, or its metadata can't be read. Null while the first
+   * lookup is pending. Never rejects.
+   */
+  async includes({ format, hasOneToken, server }: LoginFacts): Promise<boolean | null> {
     if (hasOneToken === true) return true
     const known = server && serverOfSettings(server)
     if (known != null || server?.issuer == null) return known?.hasOneToken === true
     const lookup = this.#lookUp(server.issuer, format)
-    const waitMs = Math.max(lookup.waitsUntilMs - systemClock.nowMs(), 0)
-    return (await withTimeoutOrNull(systemClock, waitMs, lookup.hasOneToken)) === true
+    const waitMs = Math.max((lookup.waitsUntilMs ?? 0) - systemClock.nowMs(), 0)
+    const found = await withTimeoutOrNull(systemClock, waitMs, lookup.hasOneToken)
+    return lookup.waitsUntilMs === null ? found === true : found
   }
 
   #lookUp(issuer: string, format: LoginFacts["format"]): Lookup {
@@ -46,8 +51,7 @@ export class OneTokenServers {
         },
       ),
       retryAtMs: Infinity,
-      // A server that has failed once would delay a request every minute.
-      waitsUntilMs: systemClock.nowMs() + (earlier === undefined ? WAIT_MS : 0),
+      waitsUntilMs: earlier === undefined ? systemClock.nowMs() + WAIT_MS : null,
     }
     this.#byIssuer.set(issuer, lookup)
     return lookup

@@ -5,7 +5,7 @@
  */
 
 import { CLOCK_JUMP_THRESHOLD_MS } from "#base/wall-jumps"
-import type { Token } from "#api/types"
+import type { ClusterStatus, Token } from "#api/types"
 import { etagOf } from "#remote"
 import type { TargetTokenSource } from "./tokens.ts"
 
@@ -14,11 +14,11 @@ import type { TargetTokenSource } from "./tokens.ts"
  * they would ask again at once.
  */
 const MIN_TTL_MS = 330_000
-/** The stated life of a token whose refresh is overdue, and may succeed at any moment, in ms. */
-const OVERDUE_LIFE_MS = 5_000
+/** The stated life of a token that a refresh may revoke at any moment, in ms. */
+const SHORT_LIFE_MS = 5_000
 /**
  * How long a program waits for an overdue refresh if it has already waited in vain, in ms. With so
- * short an expiry, it asks before each call of its API.
+ * short an expiry, it asks before each call of its API, so it waits only for a request on its way.
  */
 const REPEATED_WAIT_MS = 500
 
@@ -39,6 +39,8 @@ export interface StatedToken {
   readonly token: Token
   readonly expiresInSeconds: number
   readonly isOverdue: boolean
+  /** True if the program will ask again soon, only because the kind of server wasn't known. */
+  readonly isProvisional?: boolean | undefined
 }
 
 /** The rule for one kind of server. */
@@ -61,12 +63,30 @@ export function realExpiry({ session, tokens }: TargetTokenSource): ExpiryRule {
   }
 }
 
+/** Until it is known which kind the server is. */
+export function shortExpiry(source: TargetTokenSource): ExpiryRule {
+  const rule = realExpiry(source)
+  return {
+    ...rule,
+    async tokenFor(wish) {
+      const { token } = await rule.tokenFor(wish)
+      const shortMs = Math.min(SHORT_LIFE_MS, source.tokens.lifeLeftMs(token))
+      return { ...stated(token, shortMs), isProvisional: true }
+    },
+  }
+}
+
 /**
  * For servers at which a refresh revokes the previous token.
  *
  * @param earlyMs returns `CurrentToken.earlyRefreshMs` of the newest token.
+ * @param status returns the status of the whole login.
  */
-export function expiryBeforeRefresh(source: TargetTokenSource, earlyMs: () => number): ExpiryRule {
+export function expiryBeforeRefresh(
+  source: TargetTokenSource,
+  earlyMs: () => number,
+  status: () => ClusterStatus,
+): ExpiryRule {
   const { session, tokens } = source
   const leftMs = (token: Token): number => tokens.lifeLeftMs(token) - earlyMs()
   return {
@@ -77,12 +97,13 @@ export function expiryBeforeRefresh(source: TargetTokenSource, earlyMs: () => nu
     async tokenFor({ overdue, rejected, signal, untilMs }) {
       const current = await session.getToken({ ...within({ signal, untilMs }), rejected })
       if (leftMs(current) > 0) return stated(current, leftMs(current))
-      const latestMs =
-        current.accessToken === overdue ? performance.now() + REPEATED_WAIT_MS : Infinity
+      const { holder, inDoubtSince, quorum } = status()
+      const againMs = quorum && holder !== null && inDoubtSince === null ? REPEATED_WAIT_MS : 0
+      const latestMs = current.accessToken === overdue ? performance.now() + againMs : Infinity
       const wait = { signal, untilMs: Math.min(untilMs, latestMs) }
       const token = await replacedIfPossible(source, earlyMs(), wait)
       if (leftMs(token) > 0) return stated(token, leftMs(token))
-      const shortMs = Math.min(OVERDUE_LIFE_MS, tokens.lifeLeftMs(token))
+      const shortMs = Math.min(SHORT_LIFE_MS, tokens.lifeLeftMs(token))
       return { ...stated(token, shortMs), isOverdue: true }
     },
   }

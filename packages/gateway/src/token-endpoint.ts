@@ -27,8 +27,10 @@ import {
   expiryBeforeRefresh,
   type ExpiryRule,
   realExpiry,
+  shortExpiry,
   type StatedToken,
 } from "./stated-expiry.ts"
+import type { TargetTokenSource } from "./tokens.ts"
 import { cliPrefixForProfile } from "./user-logins.ts"
 
 export const REVOCATION_PATH = "/oauth/revoke"
@@ -110,6 +112,7 @@ interface GivenToken {
   /** False if the program got this token because its API had rejected the one before. */
   readonly mayBeRefused: boolean
   readonly isOverdue: boolean
+  readonly isProvisional: boolean
 }
 
 export class TokenEndpoint {
@@ -176,10 +179,7 @@ export class TokenEndpoint {
     const source = await service.tokens.sourceFor(service.session, target)
     const key = `${permit.account} ${permit.client} ${target === null ? "" : keyOfTarget(target)}`
     const untilMs = performance.now() + WAIT_MS
-    // The primary process of an older release doesn't say when it refreshes.
-    const rule = (await this.#oneTokenServers.includes(facts))
-      ? expiryBeforeRefresh(source, () => loginFactsOf(service.session).earlyRefreshMs ?? 0)
-      : realExpiry(source)
+    const rule = ruleFor(await this.#oneTokenServers.includes(facts), source, service)
     const given = this.#given.get(key)
     const rejected = given && tokenRefusedByApi(given, form, rule)
     const overdue = given?.isOverdue === true ? given.accessToken : undefined
@@ -207,11 +207,29 @@ export class TokenEndpoint {
     return { status: 200, body }
   }
 
-  #rememberGiven(key: string, { isOverdue, token }: StatedToken, inPlace: boolean): void {
+  #rememberGiven(key: string, stated: StatedToken, inPlace: boolean): void {
+    const { isOverdue, isProvisional = false, token } = stated
     const [{ accessToken }, before] = [token, this.#given.get(key)]
     const first = { accessToken, atMs: performance.now(), mayBeRefused: !inPlace }
-    this.#given.set(key, { ...(before?.accessToken === accessToken ? before : first), isOverdue })
+    const kept = before?.accessToken === accessToken ? before : first
+    // The time that counts is that of the first response with a lasting expiry.
+    const atMs = before?.isProvisional === true ? first.atMs : kept.atMs
+    this.#given.set(key, { ...kept, atMs, isOverdue, isProvisional })
   }
+}
+
+/** @param hasOneToken null if that isn't known yet. */
+function ruleFor(
+  hasOneToken: boolean | null,
+  source: TargetTokenSource,
+  { session }: AccountService,
+): ExpiryRule {
+  if (hasOneToken === null) return shortExpiry(source)
+  // The primary process of an older release doesn't say when it refreshes.
+  const earlyMs = (): number => loginFactsOf(session).earlyRefreshMs ?? 0
+  return hasOneToken
+    ? expiryBeforeRefresh(source, earlyMs, () => session.status())
+    : realExpiry(source)
 }
 
 /**
@@ -221,12 +239,12 @@ export class TokenEndpoint {
  * in place of a rejected one, asking again no longer counts as a rejection.
  */
 function tokenRefusedByApi(
-  { accessToken, atMs, mayBeRefused }: GivenToken,
+  { accessToken, atMs, isProvisional, mayBeRefused }: GivenToken,
   form: OAuthForm,
   rule: ExpiryRule,
 ): string | undefined {
   const isSaid = form["refresh_reason"] === "unauthorized_recovery"
-  const isLate = performance.now() - atMs >= SEEN_MS
+  const isLate = !isProvisional && performance.now() - atMs >= SEEN_MS
   return isSaid || (isLate && mayBeRefused && !rule.mayBeExpiring(accessToken))
     ? accessToken
     : undefined

@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { placeholderFor } from "../src/clients.ts"
+import { OneTokenServers } from "../src/one-token-servers.ts"
 import type { Session } from "../../../src/index.ts"
 import { readStoredLogin } from "../../../src/session/profile/cached-token.ts"
 import { type MockedServer, mockedServer, TOKENS } from "../../../test/helpers/mocked-server.ts"
@@ -53,8 +54,23 @@ async function imported(as: Server, ageS: number, more: object = {}): Promise<Se
   return session
 }
 
-/** Starts a gateway, and returns the requests of one program. */
+/** Starts a gateway that knows the kind of its server, and returns the requests of one program. */
 async function programAt(session: Session): Promise<Ask> {
+  // On a busy machine the lookup may take longer than the gateway waits for it.
+  const includes = vi.spyOn(OneTokenServers.prototype, "includes")
+  onTestFinished(() => includes.mockRestore())
+  includes.mockImplementation(async function (this: OneTokenServers, facts) {
+    return vi.waitFor(
+      async () => (await LOOK_UP.call(this, facts)) ?? Promise.reject(new Error("pending")),
+    )
+  })
+  return programAtNewGateway(session)
+}
+
+// oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+const LOOK_UP = OneTokenServers.prototype.includes
+
+async function programAtNewGateway(session: Session): Promise<Ask> {
   const clients = join(directory(), "gateway")
   const refresh_token = placeholderFor(clients, "program")
   const { url } = await gatewayOf(session, { clients })
@@ -110,6 +126,51 @@ test("the gateway's request for the metadata has the provider's headers", async 
   await ask()
 
   await vi.waitFor(() => expect(keys[0]).toBe("k"))
+})
+
+test("while the metadata is pending, the expiry is short, and asking again is no rejection", async () => {
+  const metadata = Promise.withResolvers<void>()
+  let refreshes = 0
+  const issuer = await serve(async (request, response) => {
+    if (request.method === "POST") refreshes += 1
+    await metadata.promise
+    const document = { issuer, token_endpoint: `${issuer}token` }
+    response.setHeader("content-type", "application/json").end(JSON.stringify(document))
+  })
+  const session = await open({ profile: directory(), provider: { issuer, clientId: "app" } })
+  await session.login({ tokens: { ...TOKENS, expires_in: LIFE_S } })
+  const ask = await programAtNewGateway(session)
+
+  expect(await ask()).toMatchObject({ access_token: "at", expires_in: 5 })
+  aMinuteLater()
+  metadata.resolve()
+
+  await vi.waitFor(async () => expectStated(await ask(), "at", LIFE_S))
+  expectStated(await ask(), "at", LIFE_S)
+  expect(refreshes).toBe(0)
+})
+
+test.each([
+  ["without a quorum", { quorum: false, holder: null, inDoubtSince: null }, false],
+  ["during a backoff", { quorum: true, holder: null, inDoubtSince: null }, false],
+  ["after a lost response", { quorum: true, holder: "desk", inDoubtSince: 1 }, false],
+  ["while a request is on its way", { quorum: true, holder: "desk", inDoubtSince: null }, true],
+])("a program that has waited in vain, and asks %s, waits again: %j", async (_, status, waits) => {
+  const as = await serverLike(GITLAB)
+  as.state.isDown = true
+  const session = await imported(as, 6_010)
+  const ask = await programAt(session)
+  await ask()
+  const now = session.status()
+  session.status = () => ({ ...now, ...status })
+  const getToken = vi.spyOn(session, "getToken")
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now())
+  onTestFinished(() => clock.mockRestore())
+
+  await ask()
+
+  const forRefresh = getToken.mock.calls.find(([options]) => options?.minTtlMs !== undefined)
+  expect(forRefresh?.[0]?.timeoutMs).toBe(waits ? 500 : 1)
 })
 
 test("after the stated expiry, the token endpoint refreshes first", async () => {
