@@ -122,6 +122,17 @@ test("with a login in a store, each command works or says why it does not", asyn
   expect(wrongStore.stderr).not.toContain("horse")
 })
 
+test("`status --json`, which monitors poll, doesn't write the record that `status` tests with", async () => {
+  const { logIn, one, redis } = await labWithStore()
+  await logIn("default")
+  const probes = () => redis.admin("KEYS", "*probe*")
+
+  expect(await one.json("status")).toMatchObject({ code: 0 })
+  expect(await probes()).toEqual([])
+  await one.run("status")
+  expect(await probes()).not.toEqual([])
+})
+
 test("the gateway in the Kubernetes example starts with the options that are written there", async () => {
   const { logIn, one, redis } = await labWithStore()
   await logIn("default")
