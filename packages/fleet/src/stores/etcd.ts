@@ -50,9 +50,9 @@ const NOTICE_ONLY_MARK = "\u0001"
  */
 const TEMPORARY_ERRORS = new Set([4, 10, 13, 14, UNAUTHENTICATED])
 const FORBIDDEN = 7
+const EXHAUSTED = 8
 const HINTS: Readonly<Record<number, string>> = {
   3: "check the user and password in the URL",
-  8: "etcd is full: run etcdctl compact, defrag and alarm disarm",
   16: "check the user and password in the URL",
   [COMMON_NAME_REJECTED_CODE]:
     "if etcd has users, it rejects client certificates with a common name: use one without",
@@ -94,6 +94,7 @@ class EtcdFleetStore extends Store implements FleetStore {
       mayRetry: (error) => !(error instanceof EtcdRefusal) || TEMPORARY_ERRORS.has(error.grpc),
       hintFor(error) {
         if (!(error instanceof EtcdRefusal)) return undefined
+        if (error.grpc === EXHAUSTED) return exhaustionHint(error)
         const isForbidden = error.grpc === FORBIDDEN
         return isForbidden ? `give the user's role readwrite on ${prefix}/` : HINTS[error.grpc]
       },
@@ -259,4 +260,11 @@ function firstValues(answer: Json): readonly (Buffer | undefined)[] {
     const [first] = (range["kvs"] ?? []) as readonly Json[]
     return first === undefined ? undefined : decodeBase64(first["value"])
   })
+}
+
+/** etcd has one code for a full database and for too many requests. Only its text differs. */
+function exhaustionHint({ message }: EtcdRefusal): string {
+  return message.includes("space exceeded")
+    ? "etcd is full: run etcdctl compact, defrag and alarm disarm"
+    : "etcd is overloaded: check its disk's latency and its other clients, then try again"
 }
