@@ -48,6 +48,18 @@ test.each([
   expect(findServer(AT, { issuer: AT, ...metadata })?.name).toBe(name)
 })
 
+test.each([
+  ["Airtable", "https://airtable.com/oauth2/v1/token", undefined],
+  ["Anthropic (Claude login)", "https://platform.claude.com/v1/oauth/token", undefined],
+  [
+    "Ory Hydra",
+    AT,
+    { token_endpoint: `${AT}/oauth2/token`, end_session_endpoint: `${AT}/oauth2/sessions/logout` },
+  ],
+])("a refresh at %s revokes the previous access token", (name, address, metadata) => {
+  expect(findServer(address, metadata)).toMatchObject({ name, hasOneToken: true })
+})
+
 test("each known replay policy can be read, and every endpoint has TLS", () => {
   for (const { endpoints, name, replayPolicy } of KNOWN_SERVERS) {
     const policy = parseReplayPolicy(replayPolicy ?? "strict")

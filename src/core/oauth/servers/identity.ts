@@ -198,6 +198,16 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
     read: "2026-12-22",
   },
   {
+    name: "Ory Hydra",
+    looks: {
+      end_session_endpoint: /\/oauth2\/sessions\/logout$/,
+      token_endpoint: /\/oauth2\/token$/,
+    },
+    hasOneToken: true,
+    from: ["ory/hydra persistence/sql/persister_oauth2.go: strictRefreshRotation"],
+    read: "2027-01-03",
+  },
+  {
     name: "LemonLDAP::NG",
     looks: { introspection_endpoint: /\/oauth2\/introspect$/, jwks_uri: /\/oauth2\/jwks$/ },
     scope: "openid",

@@ -230,6 +230,13 @@ export const SERVICES: readonly KnownServer[] = [
     read: "2026-12-21",
   },
   {
+    name: "Airtable",
+    host: /^(?:www\.)?airtable\.com$/,
+    hasOneToken: true,
+    from: ["nango.dev/blog/airtable-oauth-refresh-token-invalid-grant"],
+    read: "2027-01-03",
+  },
+  {
     name: "Figma",
     host: /^(?:www|api)\.figma\.com$/,
     endpoints: {
