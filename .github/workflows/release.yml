@@ -10,10 +10,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-26, macos-15-intel, windows-2025]
+        # Node doesn't support single executables on Intel Macs (nodejs/node#62893).
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-26, windows-2025]
     runs-on: ${{ matrix.os }}
-    # Node doesn't support single executables on Intel Macs (nodejs/node#62893), so a failure there doesn't hold up the release.
-    continue-on-error: ${{ matrix.os == 'macos-15-intel' }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6

@@ -42,8 +42,9 @@ function withoutSymbols(program: Buffer): Buffer {
   return program.subarray(0, Math.max(...ends))
 }
 
+/** Node's package for Windows has no licence file, so the repository keeps a copy. */
 export function nodeLicence(): string {
-  const text = readFileSync(join(installedNode(), "../../LICENSE"), "utf8")
+  const text = readFileSync(join(import.meta.dirname, "../node/node-licence.txt"), "utf8")
   return `=== Node.js ${PINNED} ===\n\n${text}`
 }
 

@@ -38,14 +38,22 @@ export function restoreNodeCommand() {
   if (own === undefined || existsSync(command)) return false
   mkdirSync(dirname(command), { recursive: true })
   rmSync(command, { force: true })
-  if (platform === "win32") writeScripts(command, own)
-  else symlinkSync(relative(dirname(command), own), command)
+  const path = relative(dirname(command), own)
+  if (platform !== "win32") symlinkSync(path, command)
+  else
+    for (const [name, text] of Object.entries(windowsScripts(path)))
+      writeFileSync(join(dirname(command), name), text)
   return true
 }
 
-/** On Windows, not every user may create a symbolic link. */
-function writeScripts(command, own) {
-  writeFileSync(`${command}.cmd`, `@"${own}" %*\r\n`)
-  // Git Bash runs only the file without an extension.
-  writeFileSync(command, `#!/bin/sh\nexec "${own.replaceAll("\\", "/")}" "$@"\n`)
+/**
+ * On Windows, not every user may create a symbolic link. The paths are relative, because cmd.exe
+ * reads a script in the console's code page, and would miss a folder such as `C:\Users\José`.
+ */
+export function windowsScripts(path) {
+  return {
+    "node.cmd": `@"%~dp0${path.replaceAll("/", "\\")}" %*\r\n`,
+    // Git Bash runs only the file without an extension.
+    node: `#!/bin/sh\nexec "$(dirname "$0")/${path.replaceAll("\\", "/")}" "$@"\n`,
+  }
 }
