@@ -3,6 +3,7 @@
  */
 
 import type { Language } from "../../../../packages/gateway/src/dashboard/page/picture.ts"
+import { ASK_USER_AFTER_MS } from "../../../../src/core/standby/switch.ts"
 
 const EN = {
   members: "Members",
@@ -33,7 +34,7 @@ const EN = {
   "raft.lost": "lost: {reachable} of {voters} voters",
   "step.cached": "Serve the cached access token",
   "step.backoff": "Retry with backoff",
-  "step.prompt": "After 2 minutes, ask for a login",
+  "step.prompt": "After at most {seconds} s, ask for a login",
   "step.local": "Refresh the standby login locally",
   "state.starting": "starting",
   "state.killed": "killed",
@@ -131,7 +132,7 @@ const ZH: typeof EN = {
   "raft.lost": "已失去：{reachable}/{voters} 个投票成员",
   "step.cached": "提供缓存的访问令牌",
   "step.backoff": "退避重试",
-  "step.prompt": "2 分钟后请用户登录",
+  "step.prompt": "最多 {seconds} 秒后请用户登录",
   "step.local": "在本地刷新备用登录",
   "state.standby": "本地回退",
   "state.starting": "正在启动",
@@ -203,7 +204,13 @@ const ZH: typeof EN = {
   "server.logins": "登录次数",
 }
 
+/** Fills in how long the library waits before it asks for a standby login. */
+function withPromptDelay(words: typeof EN): typeof EN {
+  const seconds = String(ASK_USER_AFTER_MS / 1_000)
+  return { ...words, "step.prompt": words["step.prompt"].replace("{seconds}", seconds) }
+}
+
 export const WORDS: Readonly<Record<Language, Readonly<Record<string, string>>>> = {
-  en: EN,
-  zh: ZH,
+  en: withPromptDelay(EN),
+  zh: withPromptDelay(ZH),
 }
