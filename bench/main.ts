@@ -8,6 +8,7 @@ import { availableParallelism, cpus } from "node:os"
 import { basename } from "node:path"
 
 import { toolArguments } from "../cluster/tool-arguments.ts"
+import packageJson from "../package.json" with { type: "json" }
 import { coldRefreshes } from "./cold.ts"
 import { compareEvents } from "./events/compare.ts"
 import { compareFailures } from "./failures/compare.ts"
@@ -25,7 +26,7 @@ import { rss } from "./rss.ts"
 import { stampedes } from "./stampede.ts"
 import { starts } from "./starts.ts"
 import { storageWitness } from "./storage.ts"
-import { intoPage, type Line, print, tableOf } from "./table.ts"
+import { intoManual, type Line, print, tableOf } from "./table.ts"
 import { trace } from "./trace.ts"
 import { webServers } from "./web-servers.ts"
 
@@ -40,7 +41,7 @@ Only if named:   open leader idle mcp events failures
   --minutes N       idle: how long to watch (default: 1)
   --processes N     stampede: measure only 2, 8 or 32 processes
   --beside TARBALL  events, failures, open, start, rss: compare with another packed release
-  --write           put the results into the manual`
+  --write           put the results into the manual; of failures, only a selection`
 
 const { positionals, tokens, values } = toolArguments(USAGE, {
   allowPositionals: true,
@@ -117,10 +118,10 @@ async function run(): Promise<number> {
   let code = 0
   for (const name of names) {
     try {
-      const table = tableOf((await ROWS[name]?.()) ?? [])
-      const part = `\`npm run bench -- ${name}${flags.join("")}\` (${machine})\n\n${table}`
-      parts.push(part)
-      if (values.write) intoPage(name, part)
+      const lines = (await ROWS[name]?.()) ?? []
+      const caption = `\`npm run bench -- ${name}${flags.join("")}\` (quorate ${packageJson.version}, ${machine})`
+      parts.push(`${caption}\n\n${tableOf(lines)}`)
+      if (values.write) intoManual({ name, caption, lines })
     } catch (error) {
       print(`  BROKEN: ${error instanceof Error ? error.message : String(error)}`)
       code = 1

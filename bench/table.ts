@@ -14,6 +14,8 @@ export interface Line {
   readonly result: string
   /** The results of the alternatives from the same run, by the title of their column. */
   readonly beside?: Readonly<Record<string, string>>
+  /** False if the row is only printed. */
+  readonly isInManual?: boolean
 }
 
 export function print(text: string): void {
@@ -75,14 +77,21 @@ export function tableOf(lines: readonly Line[]): string {
   ].join("\n")
 }
 
-/** Replaces a measurement's part of the manual. That is a selection, so no part is added. */
-export function intoPage(name: string, text: string): void {
+/** A finished measurement. */
+export interface Results {
+  readonly name: string
+  /** The command, the release and the machine. */
+  readonly caption: string
+  readonly lines: readonly Line[]
+}
+
+/** Replaces a measurement's part of a page. The manual is a selection, so no part is added. */
+export function withResults(page: string, { caption, lines, name }: Results): string {
   const part = new RegExp(`(<!-- bench ${name} -->\\n)[^]*?(<!-- end -->)`)
-  for (const path of PAGES) {
-    const page = readFileSync(path, "utf8")
-    writeFileSync(
-      path,
-      page.replace(part, (_, start, end) => `${start}\n${text}\n\n${end}`),
-    )
-  }
+  const table = tableOf(lines.filter(({ isInManual = true }) => isInManual))
+  return page.replace(part, (_, start, end) => `${start}\n${caption}\n\n${table}\n\n${end}`)
+}
+
+export function intoManual(results: Results): void {
+  for (const path of PAGES) writeFileSync(path, withResults(readFileSync(path, "utf8"), results))
 }

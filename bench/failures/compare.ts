@@ -6,7 +6,7 @@ import {
 } from "../../cluster/authorization-server/start.ts"
 import { buildPackage, type Package, PACKAGE } from "../package.ts"
 import { type Line, medianOf, print } from "../table.ts"
-import { FAILURES } from "./failures.ts"
+import { FAILURE_ROWS, type Policy } from "./failures.ts"
 import { type Conditions, PLAIN_CLIENT, Trial } from "./trial.ts"
 
 /** No client is told the policy. */
@@ -22,30 +22,25 @@ export async function compareFailures(other: Package | null): Promise<readonly L
   print("The proxy fails HEAD whenever it would fail a refresh, except where HEAD works")
   const rivals = { ...(other && { [other.name]: other.library }), "Plain client": PLAIN_CLIENT }
   buildPackage()
-  const servers = new Map<string, AuthorizationServer>()
-  for (const [name, replayPolicy] of Object.entries(POLICIES))
-    servers.set(
-      name,
-      await startAuthorizationServer({ replayPolicy, accessTokenTtlSeconds: 3_600 }),
-    )
+  const servers = { strict: await startServer("strict"), grace: await startServer("grace") }
   const queue = new TrialQueue()
-  const lines = FAILURES.flatMap((failure) =>
-    [...servers].flatMap(([name, server]) =>
-      [1, 2].map(async (computers): Promise<Line> => {
-        const cells = [PACKAGE.library, ...Object.values(rivals)].map((library) =>
-          cellOf(queue, { computers, failure, library, server }),
-        )
-        const [result = "", ...others] = await Promise.all(cells)
-        const measured = `${failure.name}; ${name}; ${computers === 1 ? "one computer" : "two"}`
-        print(`  ${measured}: ${[result, ...others].join(" | ")}`)
-        const beside = Object.keys(rivals).map((rival, at) => [rival, others[at] ?? ""] as const)
-        return { measured, result, beside: Object.fromEntries(beside) }
-      }),
-    ),
-  )
+  const lines = FAILURE_ROWS.map(async (row): Promise<Line> => {
+    const { computers, failure, isInManual, policy, title } = row
+    const cells = [PACKAGE.library, ...Object.values(rivals)].map((library) =>
+      cellOf(queue, { computers, failure, library, server: servers[policy] }),
+    )
+    const [result = "", ...others] = await Promise.all(cells)
+    print(`  ${title}: ${[result, ...others].join(" | ")}`)
+    const beside = Object.keys(rivals).map((rival, at) => [rival, others[at] ?? ""] as const)
+    return { measured: title, result, beside: Object.fromEntries(beside), isInManual }
+  })
   await Promise.allSettled(lines)
-  for (const server of servers.values()) await server.close()
+  for (const server of Object.values(servers)) await server.close()
   return Promise.all(lines)
+}
+
+function startServer(policy: Policy): Promise<AuthorizationServer> {
+  return startAuthorizationServer({ replayPolicy: POLICIES[policy], accessTokenTtlSeconds: 3_600 })
 }
 
 async function cellOf(queue: TrialQueue, conditions: Omit<Conditions, "fate">): Promise<string> {
