@@ -39,6 +39,7 @@ import {
 } from "../core/ports/coordinator.ts"
 import type { ProviderSettings } from "../core/oauth/types.ts"
 import type { RefreshPlanner } from "../core/refresh/planner/planner.ts"
+import type { AwaitedPair } from "../core/refresh/planner/types.ts"
 import type { AddressBook } from "./raft/address-book.ts"
 import type { Peers } from "./raft/peers.ts"
 import type { RaftRunner } from "./raft/runner.ts"
@@ -225,7 +226,7 @@ export class StatusReport {
       quorum: this.#hasQuorum() && !run.hasStopped && !oldDisk.isWaiting,
       leader: replicatedLog.isStarting ? null : replicatedLog.leader,
       leaderSeenAt: leaderSeenMs === null ? null : Math.round(wallMs - (at.now - leaderSeenMs)),
-      suspects: possibleTokenSenders(state),
+      suspects: this.#suspects(),
       ...omitUndefined({
         // Once a peer has shown that the disk is old, the user has nothing to confirm.
         restoredFrom: oldDisk.isWaiting ? undefined : (oldDisk.restoredFromMs ?? undefined),
@@ -264,6 +265,35 @@ export class StatusReport {
     return replicatedLog.hasQuorum && !replicatedLog.isStarting
   }
 
+  /** A quorum that can commit, which it can't through a storage that rejects writes. */
+  #canCommit(): boolean {
+    return this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null
+  }
+
+  /** See `StageView.caughtUp`. */
+  #isCaughtUp(): boolean {
+    const { login, membership, replicatedLog, runner } = this.#options
+    const { term } = runner.status
+    const hasAppliedTerm =
+      term > 0 && replicatedLog.appliedTerm === term && replicatedLog.parts.backlog.isEmpty
+    const isCurrent = hasAppliedTerm || (!login.localLogout.isOrdered && !replicatedLog.isStarting)
+    return isCurrent && !replicatedLog.isBeforeSavedLogin && !membership.rejoin.waitsToRejoin
+  }
+
+  /** Until a member has a quorum and has caught up, the log may have its shown pair after all. */
+  #awaitedPair(): AwaitedPair | null {
+    const { awaitedPair } = this.#options.login.loginRunner.planner
+    return awaitedPair !== null && this.#canCommit() && this.#isCaughtUp() ? awaitedPair : null
+  }
+
+  /** Another lock holder has only the token that the shown pair has replaced. */
+  #suspects(): readonly MemberId[] {
+    const { state } = this.#options.stateMachine
+    const awaited = state.refused === null ? this.#awaitedPair() : null
+    if (awaited === null) return possibleTokenSenders(state)
+    return awaited.by === null ? [] : [awaited.by]
+  }
+
   /** Marks a cause from the log that only another device has met. */
   #attributed(cause: StageCause, { planner, stateMachine: { state } }: LoginView): StageCause {
     if (cause === null || cause === planner.trouble || !isLocalFailure(cause)) return cause
@@ -285,14 +315,10 @@ export class StatusReport {
   stageInput(): StageInput {
     const { login, membership, refreshPolicy, replicatedLog, run, self } = this.#options
     const { fallback } = refreshPolicy
-    const { peers, runner, stateMachine } = this.#options
+    const { peers, stateMachine } = this.#options
     const { rejoin, trust } = membership
-    const { term } = runner.status
-    const hasAppliedTerm =
-      term > 0 && replicatedLog.appliedTerm === term && replicatedLog.parts.backlog.isEmpty
     // Until the log has the user's logout, an election can bring no login that this device serves.
     const isLoggingOut = !login.localLogout.isOrdered
-    const isCurrent = hasAppliedTerm || (isLoggingOut && !replicatedLog.isStarting)
     const policy = stateMachine.planned().provider?.settings.replayPolicy
     const view = this.#view()
     const ownTakeoverFromMs = view.planner.ownTakeoverFromMs(view.at)
@@ -301,14 +327,15 @@ export class StatusReport {
       ...loginStage(view),
       ...(!isFullMember(stateMachine.state, self) && { takeoverFromMs: undefined }),
       state: withShortestLife(this.#stateInUse(), view.at),
-      quorum: this.#hasQuorum() && this.#options.storageWitness?.writeFailure == null,
+      awaited: this.#awaitedPair(),
+      quorum: this.#canCommit(),
       expectsQuorum: replicatedLog.expectsQuorum && !isLoggingOut,
       isElectingThroughStorage: this.#isElectingThroughStorage(),
       electionEndsMs: view.at.wall + replicatedLog.electionLeftMs,
       holderWillResend: this.#holderWillResend(view),
       ownTakeoverFromMs: mayTakeOver ? ownTakeoverFromMs : null,
       endedOnDisk: () => this.#endedOnDisk(),
-      caughtUp: isCurrent && !replicatedLog.isBeforeSavedLogin && !rejoin.waitsToRejoin,
+      caughtUp: this.#isCaughtUp(),
       stopped: run.hasStopped,
       isOutdated: run.isOutdated,
       isDiskFull: run.isDiskFull,

@@ -66,8 +66,9 @@ function sharedStateOf({ cause, members, quorum, stage, suspects }: MemberReport
   if (!quorum) return "no-quorum"
   // No member that returns can bring that login back.
   if (cause === "logged_out") return "ended"
-  if (members.some(({ connected, id, self }) => !self && !connected && suspects.includes(id)))
-    return "awaits-member"
+  const isAway = members.some((one) => !one.self && !one.connected && suspects.includes(one.id))
+  // A member that was removed is no suspect, but its pair may still be awaited.
+  if (isAway || cause === "holder_away") return "awaits-member"
   return stage === "relogin" ? "ended" : "available"
 }
 

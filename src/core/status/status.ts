@@ -41,6 +41,13 @@ export interface CallerWait {
   readonly untilMs: number
 }
 
+/** When this member first saw a state that lasts, in ms since 1970. */
+export interface FirstSight {
+  readonly sinceMs: number
+  /** The same by the time as it was then, which no later jump of the clock changes. */
+  readonly seenAtMs: number
+}
+
 export interface StageView {
   readonly state: ClusterState
   readonly wallMs: number
@@ -97,6 +104,11 @@ export interface StageView {
   readonly lockSinceMs: number
   /** The same by the time as it was then, which no later jump of the clock changes. */
   readonly lockSeenAtMs?: number | undefined
+  /**
+   * Present if this member has a quorum and has caught up, but the log lacks the shown pair that it
+   * uses. See `AwaitedPair`.
+   */
+  readonly awaited?: (FirstSight & { readonly by: MemberId | null }) | undefined
   /** No attempt is made before this time, in ms since 1970. Null if nothing delays the next one. */
   readonly heldUntilMs: number | null
   /** True if the planner has named a failure as what delays the next attempt, during this wait. */
@@ -209,7 +221,9 @@ export function deriveStage(view: StageView): DerivedStage {
     wallMs < silentMs && derived.stage !== "relogin" ? silentMs : Infinity,
     wallMs >= silentMs && wallMs < electionEndsMs ? electionEndsMs : Infinity,
   )
-  return { ...derived, untilMs: untilMs < Infinity ? untilMs : null }
+  // A takeover doesn't bring a shown pair into the log.
+  const advice = view.awaited && { takeoverAdvised: false }
+  return { ...derived, ...advice, untilMs: untilMs < Infinity ? untilMs : null }
 }
 
 function stageAfterSilence(view: StageView, sinceMs: number): DerivedStage {
@@ -376,6 +390,8 @@ function stageWithoutToken(view: StageView, endsMs: number): DerivedStage {
   if (isIdleElection(view)) return stageNow("retrying", "no_quorum")
   if (!quorum) return stageNow("connecting", view.causeWithoutQuorum ?? "no_quorum")
   if (state.dead !== null) return stageNow("connecting", "starting")
+  if (view.awaited !== undefined && view.awaited.by !== lock?.holder)
+    return stageAwaitingPair(view, view.awaited, endsMs)
   if (lock !== null) return stageDuringLock(view, lock.holder, endsMs)
   const { heldUntilMs, needsRefresh, reachable } = view
   if (state.lastFailure !== null) return stageDuringRetries(view, null)
@@ -485,6 +501,26 @@ function stageDuringLock(view: StageView, holder: MemberId, endsMs: number): Der
   }
   if (isThere) return stageNow("connecting", lasting ?? "slow_answer")
   return stageWhileWaiting(view, "holder_away", sinceMs)
+}
+
+/**
+ * The member that fetched the pair in use holds no lock, usually after a takeover. Only it can end
+ * the wait, so it counts like a lock holder. But its request is over, so the server isn't to blame.
+ */
+function stageAwaitingPair(
+  view: StageView,
+  { by, seenAtMs, sinceMs: firstMs }: NonNullable<StageView["awaited"]>,
+  endsMs: number,
+): DerivedStage {
+  const sinceMs = Math.max(firstMs, endsMs)
+  const isThere = by !== null && view.reachable(by)
+  // A connected member proposes its pair at once, unless it has lost it or waits for an earlier one.
+  const overdueMs = sinceMs + (isThere ? REQUEST_LIFE_MS : OVERDUE_LOCK_MS)
+  const wasOverdue = !isThere && endsMs + OVERDUE_LOCK_MS <= Math.min(seenAtMs, firstMs)
+  if (view.wallMs < overdueMs && !wasOverdue) return stageNow("refreshing", null, overdueMs)
+  // A resend is for the log's token, and doesn't bring this pair.
+  const withoutResend = { ...view, holderWillResend: false, mayResend: false }
+  return stageWhileWaiting(withoutResend, "holder_away", sinceMs)
 }
 
 /** A member that has just started, as for `quorate status`, knows the lock's age from the log. */

@@ -4,6 +4,7 @@
  */
 
 import { allowsTakeover } from "../oauth/policy.ts"
+import type { AwaitedPair } from "../refresh/planner/types.ts"
 import { isFullMember } from "../refresh/state/members.ts"
 import type { ClusterState, MemberId } from "../refresh/types.ts"
 
@@ -19,7 +20,8 @@ export type TakeOverPreview =
       readonly type: "risky"
       readonly because: "in_doubt" | "open_turn" | "no_quorum" | "refused"
       /**
-       * For `in_doubt` and `open_turn`, the member that may have used the refresh token. For
+       * For `in_doubt` and `open_turn`, the member that may have used the refresh token, or null
+       * if this device waits for the token of a member that it can't name, such as a removed one. For
        * `no_quorum`, null, because it can be any member that can't be reached. For `refused`, the
        * member that brought the rejected token, or null if the takeover would send that token once
        * more.
@@ -33,6 +35,8 @@ export interface TakeOverFacts {
   readonly hasOwnDoubt?: boolean
   /** True if this member uses a pair that the log lacks. */
   readonly isAhead?: boolean
+  /** The shown pair for whose commit this member waits. With a quorum, a takeover sends nothing. */
+  readonly awaited?: Pick<AwaitedPair, "by"> | null
   /** True if this member still has the previous pair, and its refresh token wasn't used. */
   readonly hasPrevious?: boolean
 }
@@ -44,7 +48,13 @@ export interface TakeOverFacts {
 export function previewTakeOver(
   state: ClusterState,
   self: MemberId,
-  { hasOwnDoubt = false, hasPrevious = false, isAhead = false, quorum }: TakeOverFacts,
+  {
+    awaited = null,
+    hasOwnDoubt = false,
+    hasPrevious = false,
+    isAhead = false,
+    quorum,
+  }: TakeOverFacts,
 ): TakeOverPreview {
   const { pair, dead, lock, provider, spenders } = state
   if (pair === null) return { type: "hopeless" }
@@ -54,6 +64,7 @@ export function previewTakeOver(
     if (!hasPrevious && !isFullMember(state, self)) return { type: "hopeless" }
     return { type: "risky", because: "refused", holder: hasPrevious ? pair.by : null }
   }
+  if (awaited !== null && quorum) return { type: "risky", because: "open_turn", holder: awaited.by }
   if (allowsTakeover(provider)) return { type: "safe" }
   const needsLock = lock === null || (isAhead && lock.holder === self)
   if (needsLock && !quorum) return { type: "risky", because: "no_quorum", holder: null }

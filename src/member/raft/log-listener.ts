@@ -25,6 +25,8 @@ export interface LogListener {
    * @returns true if the pair is new to callers.
    */
   checkPair(): boolean
+  /** The member whose shown pair the log lacks, while this one waits for it. Null if there is none. */
+  awaitedMember(): MemberId | null
   /** Callers have had time to get the new pair, so less urgent work may follow. */
   pairSettled(): void
   /** A snapshot has replaced the entries that led to the current pair. */

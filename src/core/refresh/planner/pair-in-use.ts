@@ -27,6 +27,19 @@ export class PairInUse {
   }
 
   /**
+   * Returns the shown pair that the pair in use is, or comes from, if this member can't propose it.
+   * The member then refreshes nothing under a lock until the log has that pair, or another instead.
+   */
+  awaited(currentPair: TokenPair | null, chain: UncommittedPairs): TokenPair | null {
+    const inUse = this.pair
+    if (inUse === null) return null
+    const isInUse = ({ pair }: ResultEntry): boolean => isSamePair(pair, inUse)
+    if (chain.successorsOf(currentPair).some(isInUse)) return null
+    const origin = this.#shown.find((one) => [one, ...chain.successorsOf(one.pair)].some(isInUse))
+    return origin?.pair ?? null
+  }
+
+  /**
    * Adds a pair that a peer has shown. Its signature was already checked. It is only used while no
    * leader can be reached, because the log may not have it.
    */

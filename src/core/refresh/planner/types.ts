@@ -117,6 +117,16 @@ export type PlannerInput =
   | { readonly type: "proposal-ended"; readonly key: string; readonly result: ProposalEnd }
   | { readonly type: "wake" }
 
+/** A pair that a peer has shown and that the log lacks. Only the member that fetched it proposes it. */
+export interface AwaitedPair {
+  readonly pair: TokenPair
+  /**
+   * That member. Null if it was removed, or if it is this one, which then lacks an earlier pair of
+   * an unknown member.
+   */
+  readonly by: MemberId | null
+}
+
 /** The result of a probe that has met a gateway error. */
 export interface Postponement {
   readonly type: "postponed"
