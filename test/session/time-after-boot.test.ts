@@ -102,3 +102,39 @@ test("after a restart without a network, the stored token is returned", async ()
   await session.close()
   expect(await readCachedToken(profile)).toMatchObject({ isSure: true })
 })
+
+test(
+  "after a restart, a resend keeps its distance from the request for the time",
+  { tags: "long" },
+  async () => {
+    let [isDown, aheadMs] = [true, 0]
+    const arrivals: number[] = []
+    const as = await mockedServer(({ form }) => {
+      const date = { date: new Date(Date.now() + aheadMs).toUTCString() }
+      if (isDown) return [502, {}, date]
+      arrivals.push(performance.now())
+      return form.has("refresh_token")
+        ? [200, { ...TOKENS, access_token: "new" }, date]
+        : [405, {}, date]
+    })
+    const boot = vi.spyOn(systemClock, "bootId").mockReturnValue("first")
+    const profile = directory()
+    const provider = { tokenEndpoint: `${as.issuer}/token`, clientId: "app" }
+    const first = await open({ profile, provider, lastResort: "ask" })
+    await first.login(TOKENS)
+    first.getToken({ mode: "force" }).catch(() => {})
+    await expect.poll(() => first.status().inDoubtSince).not.toBeNull()
+    await first.close()
+    isDown = false
+    aheadMs = HOUR_MS / 6
+    boot.mockReturnValue("second")
+
+    const session = await open({ profile, provider, lastResort: "resend" })
+
+    expect((await session.getToken({ mode: "force" })).accessToken).toBe("new")
+    const [askedMs = NaN, resentMs = NaN] = arrivals
+    expect(arrivals).toHaveLength(2)
+    // A busy machine can only make the pause longer.
+    expect(resentMs - askedMs).toBeGreaterThan(1_000)
+  },
+)

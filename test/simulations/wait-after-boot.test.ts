@@ -4,6 +4,7 @@
 import { expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
+import { AFTER_PROBE_MS } from "../../src/core/refresh/planner/resend-probe.ts"
 import { describeError } from "../../src/core/status/describe-error.ts"
 import { Apart } from "./storage-household.ts"
 
@@ -34,6 +35,25 @@ test.for(["laptop", "desk"] as const)(
     expect(await apart.getsToken(apart[name], 10_000)).toBe(true)
   },
 )
+
+test("the resend that the server's time allows keeps the pause after a probe", async () => {
+  const apart = await after502(0)
+  const { home, laptop } = apart
+  const { server } = home.world
+  await home.runFor(HOUR_MS)
+  // A slow storage would hide the pause.
+  apart.storage.callMs = 10
+  const { posts } = server.counts
+  await apart.on(laptop)
+  const call = laptop.application.session.getToken()
+  const isKnown = (): boolean => laptop.status().clockOffsetMs !== null
+  await home.until("it has the server's time", isKnown, 10_000)
+
+  const pauseMs = await home.until("it resends", () => server.counts.posts > posts, 10_000)
+
+  expect(pauseMs).toBeGreaterThanOrEqual(AFTER_PROBE_MS)
+  await home.finish(call)
+})
 
 test("a boot doesn't shorten the wait for the earlier request", async () => {
   const apart = await after502(10_000)

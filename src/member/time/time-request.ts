@@ -31,6 +31,8 @@ export interface TimeRequestOptions {
   readonly owner: Pick<LoginOwner, "isCatchingUp" | "isOver" | "stop">
   readonly server: ServerClock
   readonly stateMachine: StateMachine
+  /** See `MemberOptions`. */
+  readonly timeRequestEndedMs: number | undefined
 }
 
 export class TimeRequest {
@@ -40,9 +42,16 @@ export class TimeRequest {
   /** The requests are counted again for each disagreement. */
   #unconfirmedMs = 0
   #isAsking = false
+  #endedMs: number
 
   constructor(options: TimeRequestOptions) {
     this.#options = options
+    this.#endedMs = options.timeRequestEndedMs ?? -Infinity
+  }
+
+  /** When this process's last request for the time ended, on the monotonic clock. */
+  get endedMs(): number {
+    return this.#endedMs
   }
 
   /** True while a response is awaited that may show that a wait is already over. */
@@ -84,11 +93,12 @@ export class TimeRequest {
 
   /** @throws QuorateError kind `store`. */
   async #ask(): Promise<void> {
-    const { endpoint, log, loginRunner, owner, server, stateMachine } = this.#options
+    const { clock, endpoint, log, loginRunner, owner, server, stateMachine } = this.#options
     const startedAt = server.read()
     this.#isAsking = true
     const exchange = await endpoint()?.requestTime?.(TIMEOUT_MS)
     this.#isAsking = false
+    this.#endedMs = clock.nowMs()
     if (owner.isOver || this.#isSettled()) return
     // A guess is corrected either way, because waits start again for as long as the time is one.
     if (exchange != null && server.sure) server.learnUnlessBehind(exchange, startedAt)

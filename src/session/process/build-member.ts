@@ -75,6 +75,8 @@ export interface BuildMemberOptions {
   readonly isShortLived: boolean
   /** See `ClusterCoordinatorOptions`. */
   readonly servesBeforeNetwork?: boolean | undefined
+  /** See `MemberOptions`. */
+  readonly timeRequestEndedMs?: number | undefined
   /** Present if this process is a committer. */
   readonly limits?: CommitterLimits | undefined
   readonly makeTicket?: MakeTicket | undefined
@@ -244,6 +246,7 @@ export function buildMember(
     handsOver: options.isShortLived || leavesTimeBeforeSleep(),
     makeTicket: options.makeTicket,
     servesBeforeNetwork: options.servesBeforeNetwork,
+    timeRequestEndedMs: options.timeRequestEndedMs,
     handOut: (login) => handOut(profile, login),
     programs: sharedPrograms(directory.gatewayClients, publicKeyFromMemberId(self)),
     log: options.log,

@@ -105,7 +105,12 @@ export async function hostProfile(
         ...wantedSettings(settings),
         isApplication: true,
       })
-      await learnTimeAfterBoot({ directory, atRest: sealed, storage, log })
+      const timeRequestEndedMs = await learnTimeAfterBoot({
+        directory,
+        atRest: sealed,
+        storage,
+        log,
+      })
       const witnessUrl = settings.cluster.witnessStorage ?? storage.readBlob("witness-url")
       const witness = witnessUrl === null ? undefined : await loadWitnessStorage()
       await yieldToEventLoop()
@@ -121,6 +126,7 @@ export async function hostProfile(
         reopen,
         servesBeforeNetwork,
         memberPort,
+        timeRequestEndedMs,
         witness,
         makeTicket: left === null ? undefined : (...about) => left.make(...about),
       })

@@ -29,20 +29,26 @@ export interface TimeAfterBootOptions {
 /**
  * Call this before the member is built, because the member reads the time that this function
  * writes.
+ *
+ * @returns when the request ended, on the monotonic clock. Undefined if none was made.
  */
-export async function learnTimeAfterBoot(options: TimeAfterBootOptions): Promise<void> {
+export async function learnTimeAfterBoot(
+  options: TimeAfterBootOptions,
+): Promise<number | undefined> {
   const { atRest, directory, log, storage } = options
   const kept = decryptCachedToken(storage.readBlob("view"), atRest)
-  if (kept === null || isOfThisBoot(kept, systemClock) || !seemsValid(kept)) return
+  if (kept === null || isOfThisBoot(kept, systemClock) || !seemsValid(kept)) return undefined
   const server = new ServerClock(systemClock, storage)
-  if (server.sure) return
+  if (server.sure) return undefined
   const { format, provider } = inspectProfile(directory, atRest)
+  if (provider === null) return undefined
   const startedAt = server.read()
-  const exchange =
-    provider && (await Promise.race([requestServerTime(provider, TIMEOUT_MS, format), timeOut()]))
-  if (exchange === null) return
-  server.learnUnlessBehind(exchange, startedAt)
-  log?.info("asked for the server's time after the machine's start", { known: server.sure })
+  const exchange = await Promise.race([requestServerTime(provider, TIMEOUT_MS, format), timeOut()])
+  if (exchange !== null) {
+    server.learnUnlessBehind(exchange, startedAt)
+    log?.info("asked for the server's time after the machine's start", { known: server.sure })
+  }
+  return systemClock.nowMs()
 }
 
 /**

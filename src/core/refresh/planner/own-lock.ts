@@ -17,7 +17,7 @@ import type {
 } from "../types.ts"
 import { reconnectFromMs, RESEND_RETRY_MS } from "./connection-retry.ts"
 import { type EarlyResend, earlyResendFromMs, ownResendFromMs } from "./early-resend.ts"
-import { ProbePauses } from "./resend-probe.ts"
+import { AFTER_PROBE_MS, ProbePauses } from "./resend-probe.ts"
 import type { LockWithGiveUpTime, LastResort } from "./resend-rules.ts"
 import { rankOfSends } from "../send-count.ts"
 import { REQUEST_LIFE_MS } from "../timings.ts"
@@ -65,6 +65,8 @@ export interface OwnContext {
   readonly isInWindow: boolean
   /** Until when a probe may postpone a resend, on the monotonic clock. */
   readonly probingEndsAt: number
+  /** When the last request for the server's time ended, on the monotonic clock. */
+  readonly timeRequestEndedMs: number
   /** True if a caller waits, here or on another member. */
   readonly isAwaited: boolean
   /** True if this run has the newest entries of the log and hears a leader. */
@@ -312,7 +314,10 @@ export class OwnLock {
     const sends = rankOfSends(lock.doubt?.sends ?? 0)
     const isEarly = earlyResendFromMs(settings, lock, currentPair, at.wall) !== null
     if (isEarly && sends > this.#sendsBeforeResend) this.#resendAfterMs = -Infinity
-    const fromMs = Math.max(at.now + (againMs - at.wall), this.#resendAfterMs, this.#nextProbeMs)
+    // A rate limit counts a request for the time like a probe. But a grace window can't wait.
+    const pausedMs = context.isInWindow ? -Infinity : context.timeRequestEndedMs + AFTER_PROBE_MS
+    const dueMs = at.now + (againMs - at.wall)
+    const fromMs = Math.max(dueMs, pausedMs, this.#resendAfterMs, this.#nextProbeMs)
     if (fromMs > at.now) return { type: "wait", untilMs: fromMs }
     if (refused !== null) return this.#refuse(lock, refused, at)
     // The next request waits until this one can't arrive any more, unless the log counts this one

@@ -27,6 +27,7 @@ export const PROBE_TIMEOUT_MS = 5_000
 /**
  * The time between a probe's response and the resend, in ms. A rate limit counts the probe too, and
  * nginx's `limit_req` without a burst rejects a second request within its interval, often a second.
+ * The same pause follows a request for the server's time, which may be a probe.
  */
 export const AFTER_PROBE_MS = 1_100
 

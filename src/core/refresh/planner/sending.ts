@@ -41,6 +41,7 @@ export function planOwnLock(parts: PlannerParts, view: PlannerView): void {
   const probing = {
     probingEndsAt: probingEndsAt(state.lock, lock, at),
     isAwaited: connection.isAwaited(at),
+    timeRequestEndedMs: options.timeRequestEndedMs?.() ?? -Infinity,
   }
   const step = own.next(lock, { ...context, ...probing, known, isInWindow }, at)
   switch (step?.type) {

@@ -206,6 +206,11 @@ export interface PlannerOptions {
    * Absent if every login has the log's.
    */
   readonly isUnconfigured?: (() => boolean) | undefined
+  /**
+   * Returns when the last request for the server's time ended, on the monotonic clock. Absent if this
+   * process makes none.
+   */
+  readonly timeRequestEndedMs?: (() => number) | undefined
   /** Returns whether this member resends soon after an error response. */
   readonly earlyResend: () => EarlyResend
   /** Returns the state with the replay policy to plan by. */

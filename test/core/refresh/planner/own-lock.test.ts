@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest"
 import { seededRandom } from "../../../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../../../src/core/oauth/types.ts"
 import { type OwnContext, OwnLock } from "../../../../src/core/refresh/planner/own-lock.ts"
+import { AFTER_PROBE_MS } from "../../../../src/core/refresh/planner/resend-probe.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
 import type {
   ClockReadings,
@@ -23,6 +24,7 @@ const CONTEXT: OwnContext = {
   isInWindow: false,
   probingEndsAt: -Infinity,
   isAwaited: false,
+  timeRequestEndedMs: -Infinity,
   heard: true,
   mayRetry: false,
   refused: null,
@@ -59,6 +61,20 @@ describe("a member's own refresh lock", () => {
     expect(proposed.next(OPEN, CONTEXT, at(0))).toBeNull()
     expect(found.next(OPEN, CONTEXT, at(0))).toEqual({ type: "judge", lock: OPEN, cause: null })
     expect(found.next(OPEN, CONTEXT, at(0))).toBeNull()
+  })
+
+  test("a resend pauses after a request for the time, except in a grace window or with consent", () => {
+    const lock = lockInDoubt()
+    const step = (changes: Partial<OwnContext>, hasConsent = false): unknown => {
+      const mine = carried()
+      mine.outcome(lock.number, report(lock.number, DOUBT) as ReportEntry)
+      if (hasConsent) mine.allow()
+      return mine.next(lock, { ...CONTEXT, timeRequestEndedMs: GONE, ...changes }, at(GONE))
+    }
+
+    expect(step({})).toEqual({ type: "wait", untilMs: GONE + AFTER_PROBE_MS })
+    expect(step({ isInWindow: true })).toMatchObject({ type: "spend" })
+    expect(step({}, true)).toMatchObject({ type: "spend" })
   })
 
   test("a refresh lock that the log repeats is not sent again", () => {
