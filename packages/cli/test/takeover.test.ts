@@ -3,7 +3,10 @@ import { PassThrough } from "node:stream"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { CONFIRM_OPTIONAL_MS, CONFIRM_REQUIRED_MS } from "../../../src/core/refresh/timings.ts"
+import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
+import { sqliteJournal } from "../../../src/io/storage/sqlite-journal.ts"
 import type { ClusterStatus, Session } from "../../../src/session/types.ts"
+import { directory } from "../../../test/session/profiles.ts"
 import type { Context } from "../src/context.ts"
 import { costText, refreshHere, waitWhileAsking } from "../src/commands/repair/takeover.ts"
 import { confirmed, type Terminal } from "../src/terminal/confirm.ts"
@@ -16,6 +19,7 @@ function terminal(isTTY = true): Terminal & { readonly stdin: PassThrough; shown
 }
 
 const never = new AbortController().signal
+const contextIn = (profile: string) => ({ profile, signal: never, store: undefined })
 
 test.each([
   ["y\n", true],
@@ -83,15 +87,14 @@ test("the warning of `takeover` names what the absent holder may have done, and 
   expect(textFor(self, false)).toContain("has taken the refresh over")
 })
 
-test("without a quorum, `takeover` warns against using the unreachable device before the two meet", () => {
+test("without a quorum, `takeover` warns against using the unreachable device before this one has a quorum", () => {
   const members = SETTLED.members.map((one) => ({ ...one, connected: one.self }))
   const status = { members, quorum: false, standby: "possible" } as const
 
   const text = costText({ type: "risky", because: "no_quorum", holder: null }, status)
 
-  expect(text).toMatch(
-    /^Too few devices can be reached\. If "desk.* or is used before it has connected/,
-  )
+  expect(text).toMatch(/^Too few devices can be reached\. If "desk.* has refreshed/)
+  expect(text).toContain("before this one has a quorum again and has passed its tokens on")
   expect(text).toContain("quorate login --standby")
   expect(costText({ type: "safe" }, status)).toContain("may get no new token until")
 })
@@ -151,10 +154,43 @@ test.for([
     } as unknown as Session
 
     const [outcome] = await Promise.all([
-      refreshHere(session, never, SETTLED),
+      refreshHere(session, contextIn(directory()), SETTLED),
       vi.advanceTimersByTimeAsync(afterMs),
     ])
 
     expect(outcome).toEqual({ spent, token })
   },
 )
+
+test.for([
+  ["nothing", null, /^nothing was sent/],
+  ["an attempt that was withdrawn", "void", /^nothing was sent/],
+  ["a request without a response", "claim", /may have reached the server/],
+] as const)("a takeover that times out after %s says so", async ([, step, hint]) => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const context = contextIn(directory())
+  const journal = sqliteJournal(openProfileDirectory(context.profile).courierDb)
+  onTestFinished(() => journal.close())
+  const earlier = { epoch: 1, generation: 1, parent: "parent", lock: 3, attempt: 1 }
+  journal.claim(earlier)
+  const session = {
+    status: () => SETTLED,
+    takeOver: async () => {
+      if (step !== null) journal[step]({ ...earlier, attempt: 2 })
+      return { type: "risky", because: "no_quorum", holder: null }
+    },
+    subscribe: () => () => {},
+  } as unknown as Session
+
+  const failure = refreshHere(session, context, SETTLED).catch((error: unknown) => error)
+  await vi.runAllTimersAsync()
+
+  expect(await failure).toMatchObject({ code: "TIMEOUT", hint: expect.stringMatching(hint) })
+})
+
+test("the token of a removed device isn't blamed on a refresh that is in progress", () => {
+  const text = costText({ type: "risky", because: "open_turn", holder: null }, SETTLED)
+
+  expect(text).toMatch(/device that was removed.*a takeover sends nothing/)
+})

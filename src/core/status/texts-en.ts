@@ -286,7 +286,7 @@ export const EN_SETUP = {
   warnings: {
     vote: "The vote takes effect once a device that already votes is on and connected. While the storage is unavailable, a refresh then needs all voting devices. If the storage is lost, they all have to meet, or you have to recover the login. A storage that was restored from a backup, which can cost the login, is noticed less often. Versions of quorate before 0.10.0 are locked out on every device.",
     "take-over":
-      "If the login was refreshed in the meantime, this logs all your devices out, and you have to log in again. The server may have processed a lost request, or another device may have resent it unnoticed. A device with quorate older than 0.11.0 may also resend it on its return, with the same result. The same happens if a device refreshes before it has heard of the takeover.",
+      "If the login was refreshed in the meantime, this logs all your devices out, and you have to log in again. The server may have processed a lost request, or another device may have resent it unnoticed. A device with quorate older than 0.11.0 may also resend it on its return, with the same result. The same happens if another device refreshes before this one has a quorum and has passed its tokens on.",
     remove: "A removed device gets no more tokens until it is invited again.",
     recover:
       "Do this only if your other devices are permanently lost or were restored from a backup. If one of them has used the login in the meantime, or does so later, you have to log in again.",

@@ -8,7 +8,13 @@ import { invariant } from "../../core/base/assert.ts"
 import type { AttemptKey, AttemptRecord } from "../../core/refresh/types.ts"
 import type { Journal, UptimeMoment } from "../../core/ports/refresh-worker.ts"
 import { DamageError } from "./sqlite-errors.ts"
-import { memoryStore, openStoreFile, type StoreFile, type StoreFormat } from "./sqlite-file.ts"
+import {
+  memoryStore,
+  openStoreFile,
+  readStoreFile,
+  type StoreFile,
+  type StoreFormat,
+} from "./sqlite-file.ts"
 import { bytesIn, integerIn, type Row, textIn } from "./sqlite-rows.ts"
 
 /** The letters "quoj". This number never changes. */
@@ -70,6 +76,16 @@ export function memoryJournal(): Journal {
       file.note((db) => db.prepare(FORGET).run(SETTLED_MAX))
     },
   }
+}
+
+/**
+ * Returns the attempts whose request has begun to leave. Another process may be writing.
+ *
+ * @throws QuorateError like {@link sqliteJournal}.
+ */
+export function claimedAttempts(path: string): readonly AttemptKey[] {
+  const sql = "SELECT epoch, generation, parent, turn, attempt FROM attempt WHERE phase <> 'void'"
+  return readStoreFile(path, FORMAT, (db) => db.prepare(sql).all().map(keyIn)) ?? []
 }
 
 function journalIn(file: StoreFile, nowMs: () => number): Journal {

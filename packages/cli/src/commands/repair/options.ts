@@ -106,7 +106,7 @@ function addRemove(program: Command, context: () => Context): void {
 
 const TAKEOVER_EXAMPLE = `
 Use this command when a refresh is blocked because the lock holder is gone or the cluster has no quorum.
-Don't use the other devices until they have reconnected to this one: they would send the old refresh token, and the server may revoke the grant.
+Don't use the other devices until this one has a quorum again and has passed its tokens on: they would send the old refresh token, and the server may revoke the grant.
 \`quorate login --standby\` keeps this device working without that risk.
 In a script, \`takeover\` requires --yes.
 
