@@ -276,6 +276,7 @@ export class StatusReport {
     const { term } = runner.status
     const hasAppliedTerm =
       term > 0 && replicatedLog.appliedTerm === term && replicatedLog.parts.backlog.isEmpty
+    // During a logout, no election can bring a login that this device serves.
     const isCurrent = hasAppliedTerm || (!login.localLogout.isOrdered && !replicatedLog.isStarting)
     return isCurrent && !replicatedLog.isBeforeSavedLogin && !membership.rejoin.waitsToRejoin
   }
