@@ -107,10 +107,10 @@ test(
   "after a restart, a resend keeps its distance from the request for the time",
   { tags: "long" },
   async () => {
-    let [isDown, aheadMs] = [true, 0]
+    let isDown = true
     const arrivals: number[] = []
     const as = await mockedServer(({ form }) => {
-      const date = { date: new Date(Date.now() + aheadMs).toUTCString() }
+      const date = { date: new Date(Date.now()).toUTCString() }
       if (isDown) return [502, {}, date]
       arrivals.push(performance.now())
       return form.has("refresh_token")
@@ -126,7 +126,10 @@ test(
     await expect.poll(() => first.status().inDoubtSince).not.toBeNull()
     await first.close()
     isDown = false
-    aheadMs = HOUR_MS / 6
+    // The server confirms the machine's clock, so the resend is due at once.
+    const now = Date.now.bind(Date)
+    const later = vi.spyOn(Date, "now").mockImplementation(() => now() + HOUR_MS / 6)
+    onTestFinished(() => later.mockRestore())
     boot.mockReturnValue("second")
 
     const session = await open({ profile, provider, lastResort: "resend" })

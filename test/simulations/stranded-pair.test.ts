@@ -22,11 +22,13 @@ const statusOf = ({ peer }: Outage) => peer.application.session.status()
 const previewOf = ({ home, peer }: Outage) =>
   home.finish(peer.application.session.takeOver({ preview: true }))
 
+const expire = ({ home, peer }: Outage): Promise<void> =>
+  home.runFor((peer.status().expiresAt ?? 0) - home.wallMs + SETTLED_MS)
+
 /** Runs until the peer's token expires, and lets a caller wait for a minute. */
 async function waitInVain(outage: Outage): Promise<string | undefined> {
-  const { home, peer } = outage
-  await home.runFor((peer.status().expiresAt ?? 0) - home.wallMs + SETTLED_MS)
-  const error = await outage.call(peer, MINUTE_MS)
+  await expire(outage)
+  const error = await outage.call(outage.peer, MINUTE_MS)
   expect(error?.code).toBe("TIMEOUT")
   return error?.hint
 }
@@ -98,7 +100,7 @@ describe.for(["lock", "takeover"] as const)("a pair that was fetched by %s", (by
     await home.runFor(MINUTE_MS)
     await home.logInStandby(peer)
     if (how === "was removed") await home.remove(peer, holder)
-    await home.runFor(EXPIRED_MS)
+    await expire(outage)
 
     expect(await outage.call(peer, 30_000)).toBeNull()
     expect(statusOf(outage).standby).toBe("active")

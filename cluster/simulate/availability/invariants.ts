@@ -64,11 +64,12 @@ export class StandbyInvariants {
     if (before !== undefined && (before.isStandby || owner !== undefined))
       expect(isOlder(before, token), "the token's version didn't rise")
     if (owner === undefined) return
-    const { epoch, quorum, stage, suspects } = shared.status()
+    const { cause, epoch, quorum, stage, suspects } = shared.status()
     expect(token.epoch >= epoch, "serves a standby login of an earlier shared login")
     if (before?.isStandby === true) return
     expect(isValid(token, clock), "switched to an expired token")
-    const couldRefresh = quorum && suspects.length === 0 && stage !== "relogin"
+    const awaitsMember = suspects.length > 0 || cause === "holder_away"
+    const couldRefresh = quorum && !awaitsMember && stage !== "relogin"
     expect(!couldRefresh || this.#creating.has(device), "switched although the cluster can refresh")
   }
 
