@@ -528,3 +528,23 @@ describe("while a caller waits to replace a valid token", () => {
     expect(stage(inDoubt(true), waiting(700_000))).toBe("relogin stuck")
   })
 })
+
+describe("the stage while a shown pair is awaited", () => {
+  const awaited = { by: "b", sinceMs: ENDS, seenAtMs: ENDS }
+  const late = { ...awaited, sinceMs: ENDS + 60_000, seenAtMs: ENDS + 60_000 }
+
+  test.each<[string, number, Partial<StageView>, string]>([
+    ["with a valid token", -1, nobody, "ready"],
+    ["before its holder is overdue", 14_999, nobody, "refreshing"],
+    ["when it is overdue", 15_000, nobody, "connecting holder_away"],
+    ["if it was at first sight", 60_000, { ...nobody, awaited: late }, "connecting holder_away"],
+    ["while a connected holder may still commit", 149_999, {}, "refreshing"],
+    ["when that one hasn't", 150_000, {}, "connecting holder_away"],
+    ["after ten minutes, despite a resend", 600_000, { mayResend: true }, "relogin stuck"],
+  ])("%s", (_, afterMs, changes, expected) => {
+    const view = { awaited, wallMs: ENDS + afterMs, ...changes }
+
+    expect(stage(state(LOGIN), view)).toBe(expected)
+    expect(deriveStage(viewOf(state(LOGIN), view)).takeoverAdvised).toBe(false)
+  })
+})

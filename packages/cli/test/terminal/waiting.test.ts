@@ -48,7 +48,12 @@ test.each([
   ],
   [
     "such a refresh that takes too long",
-    { cause: "holder_away", holder: "laptop", members: APART },
+    { cause: "holder_away", holder: "laptop", suspects: ["laptop"], members: APART },
+    `waiting for "laptop", which hasn't finished its refresh. It may be asleep or offline`,
+  ],
+  [
+    "a device that has taken over, and holds no lock",
+    { cause: "holder_away", suspects: ["laptop"], members: APART },
     `waiting for "laptop", which hasn't finished its refresh. It may be asleep or offline`,
   ],
   [
