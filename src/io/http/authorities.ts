@@ -20,6 +20,8 @@ interface Found {
   /** When each of the files had been written. */
   readonly version: string
   readonly certificates: readonly string[]
+  /** True if a file has changed while this process runs. */
+  readonly isRenewed: boolean
 }
 
 /** The authorities that Node doesn't trust by itself. */
@@ -31,10 +33,13 @@ export function authorities(): Pick<Tls.ConnectionOptions, "ca" | "secureContext
   const tls = nodeTls()
   // Ask Node each time, because an application can add authorities at any time.
   const usual = tls.getCACertificates("default")
+  const isListed = usual.length > tls.getCACertificates("extra").length
+  const isNode = !("bun" in process.versions || "deno" in process.versions)
   // A renewed authority may have its old name, and OpenSSL takes the first one with that name.
-  if (usual.length > tls.getCACertificates("extra").length)
+  if (isListed && (found.isRenewed || !isNode))
     return { ca: [...new Set([...found.certificates, ...usual])] }
-  // Node uses OpenSSL's store, which it can't list. `ca` would replace that store.
+  // `ca` would replace OpenSSL's store. Node can't list that store, and a build that uses it by
+  // default, such as Homebrew's, lists the bundled authorities instead.
   const secureContext = tls.createSecureContext()
   const store = secureContext.context as { addCACert(certificate: string): void }
   for (const certificate of found.certificates) store.addCACert(certificate)
@@ -63,10 +68,18 @@ export function readAuthorities(): boolean {
   const version = [extra, ...bundles].map((file) => tryOrNull(() => statSync(file).mtimeMs)).join()
   if (found?.version === version) return false
   // Node reads these files only once in a process, but they are renewed.
-  const renewed = (found === null ? [extra] : [extra, ...bundles]).flatMap(certificatesIn)
+  const inFiles = (found === null ? [extra] : [extra, ...bundles]).flatMap(certificatesIn)
   const system = usesOnlyBundled ? null : tryOrNull(() => nodeTls().getCACertificates("system"))
-  found = { version, certificates: [...renewed, ...(system ?? [])] }
+  const isRenewed = found !== null || !wereReadByNode(inFiles)
+  found = { version, certificates: [...inFiles, ...(system ?? [])], isRenewed }
   return found.certificates.length > 0
+}
+
+/** True if all of these were in `NODE_EXTRA_CA_CERTS` when Node read that file. */
+function wereReadByNode(certificates: readonly string[]): boolean {
+  const compact = (text: string): string => text.replaceAll(/\s/g, "")
+  const read = new Set(tryOrNull(() => nodeTls().getCACertificates("extra"))?.map(compact))
+  return certificates.every((one) => read.has(compact(one)))
 }
 
 function certificatesIn(file: string): readonly string[] {

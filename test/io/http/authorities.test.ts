@@ -23,13 +23,18 @@ const PROGRAM = `
   for (const url of process.argv.slice(1))
     console.log(await sendSmallRequest(url, {}).then(({ status }) => status, ({ code }) => code))`
 
+const FLAG = ["--use-openssl-ca"]
+/** These leave OpenSSL's store on and its option off, as in Homebrew's build of Node. */
+const BUILT_IN = [...FLAG, "--no-use-openssl-ca"]
+
 test.for([
-  ["has no authority", false, "DEPTH_ZERO_SELF_SIGNED_CERT"],
-  ["has the other server's authority", true, "200"],
+  ["has no authority", FLAG, false, "DEPTH_ZERO_SELF_SIGNED_CERT"],
+  ["has the other server's authority", FLAG, true, "200"],
+  ["has that authority, and Node was built to use OpenSSL's", BUILT_IN, true, "200"],
 ] as const)(
   "OpenSSL's authorities stay trusted after a failed check, if the system %s",
   { tags: "long" },
-  async ([, isKnown, between], { skip }) => {
+  async ([, flags, isKnown, between], { skip }) => {
     const [first, second] = [selfSigned(), selfSigned("other")]
     if (first === null || second === null) return skip("needs openssl")
     const [issuer = "", other = ""] = await Promise.all(
@@ -44,7 +49,7 @@ test.for([
       SSL_CERT_FILE: file,
       SYSTEM: JSON.stringify(isKnown ? [String(second.cert)] : []),
     }
-    const words = ["--use-openssl-ca", "--input-type=module", "-e", PROGRAM, issuer, other, issuer]
+    const words = [...flags, "--input-type=module", "-e", PROGRAM, issuer, other, issuer]
 
     const { stdout } = await promisify(execFile)(process.execPath, words, { env })
 
