@@ -1,7 +1,13 @@
 /** Raw responses that carry new tokens, and a token endpoint that rotates with them. */
 
 import type { Socket } from "node:net"
-import { brotliCompressSync, gzipSync } from "node:zlib"
+import {
+  brotliCompressSync,
+  deflateRawSync,
+  deflateSync,
+  gzipSync,
+  zstdCompressSync,
+} from "node:zlib"
 
 import { onTestFinished } from "vitest"
 
@@ -82,6 +88,9 @@ export const COMPLETE: Readonly<Record<string, Respond>> = {
   gzip: closing((json) => packed("GZIP", gzipSync(json))),
   "x-gzip, and bytes after it": closing((json) => `${packed("x-gzip", gzipSync(json))}junk`),
   brotli: closing((json) => packed("br", brotliCompressSync(json))),
+  zstd: closing((json) => packed("zstd", zstdCompressSync(json))),
+  deflate: closing((json) => packed("deflate", deflateSync(json))),
+  "raw deflate": closing((json) => packed("deflate", deflateRawSync(json))),
   "a plain body that claims gzip": withHeaders("content-encoding: gzip\r\n"),
 }
 

@@ -3,6 +3,7 @@ import { createServer } from "node:http"
 import { createServer as createTlsServer } from "node:https"
 import { type AddressInfo, connect } from "node:net"
 import * as tls from "node:tls"
+import { deflateRawSync, zstdCompressSync } from "node:zlib"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
@@ -69,4 +70,24 @@ test("a proxy's password with a literal % is reported as such", async () => {
   const { error } = await post(`https://${BEHIND_PROXY}/`, "http://ada:100%@127.0.0.1:1")
 
   expect(error).toMatchObject({ code: "PROXY_INVALID", isUnsent: true })
+})
+
+test.for([
+  ["zstd", zstdCompressSync],
+  ["deflate", deflateRawSync],
+] as const)("a body in %s is read up to the limit", async ([coding, pack]) => {
+  const packed = pack("a".repeat(4_000_000))
+  const server = createServer((_, response) =>
+    response.writeHead(200, { "content-encoding": coding }).end(packed),
+  )
+  await once(server.listen(0, "127.0.0.1"), "listening")
+  onTestFinished(() => void server.close())
+
+  const { body, error } = await post(
+    `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    null,
+  )
+
+  expect(error).toMatchObject({ code: "TOO_LARGE", isUnsent: false })
+  expect(body.slice(0, 3)).toBe("aaa")
 })

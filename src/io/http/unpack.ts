@@ -1,14 +1,16 @@
 /** Decompresses answers, because some servers compress them without being asked. */
 
-import { brotliDecompressSync, unzipSync } from "node:zlib"
+// Not every runtime has zstd, and a named import would fail there.
+import zlib from "node:zlib"
 
 import { errorCodeOrNull } from "../../core/base/errors.ts"
+import { decompressorFor } from "./compression.ts"
 
 const UNPACK = {
-  gzip: unzipSync,
-  "x-gzip": unzipSync,
-  deflate: unzipSync,
-  br: brotliDecompressSync,
+  BrotliDecompress: zlib.brotliDecompressSync,
+  InflateRaw: zlib.inflateRawSync,
+  Unzip: zlib.unzipSync,
+  ZstdDecompress: zlib.zstdDecompressSync,
 }
 
 /**
@@ -21,11 +23,10 @@ export function decompressBody(
   coding: string,
   bytesMax: number,
 ): Uint8Array<ArrayBuffer> | "too-large" | null {
-  const name = coding.trim().toLowerCase()
-  if (!Object.hasOwn(UNPACK, name)) return null
-  const unpack = UNPACK[name as keyof typeof UNPACK]
+  const name = decompressorFor(body, coding)
+  if (name === null) return null
   try {
-    return new Uint8Array(unpack(body, { maxOutputLength: bytesMax }))
+    return new Uint8Array(UNPACK[name](body, { maxOutputLength: bytesMax }))
   } catch (error) {
     return errorCodeOrNull(error) === "ERR_BUFFER_TOO_LARGE" ? "too-large" : null
   }

@@ -112,7 +112,7 @@ describe("the strict parser of a token response", () => {
   })
 
   test("a token response with a wrong or unknown content encoding is read as it is", async () => {
-    for (const coding of ["gzip", "zstd"]) {
+    for (const coding of ["gzip", "deflate", "zstd", "compress"]) {
       expect(await interpret(PAIR, [["content-encoding", coding]])).toMatchObject({
         type: "granted",
       })
