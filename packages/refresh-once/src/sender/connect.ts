@@ -124,7 +124,10 @@ async function connect(url: URL, route: Route, signal: AbortSignal): Promise<net
     const way = hidesTls ? streamOver(tunnelled ?? net.connect(to)) : tunnelled
     const through = way === null ? to : { host, socket: way }
     const servername = net.isIP(host) === 0 ? { servername: host } : {}
-    if (isLikeFetch) return ready(tls.connect({ ...through, ...servername }), "secureConnect")
+    if (isLikeFetch) {
+      const socket = tls.connect({ ...through, ...servername, ALPNProtocols: ["http/1.1"] })
+      return ready(socket, "secureConnect")
+    }
     const checkServerIdentity = nameCheckFor(tls.checkServerIdentity)
     const checks = { ...(ca && { ca }), checkServerIdentity, rejectUnauthorized: true }
     const socket = tls.connect({ ...through, ...servername, ...checks })

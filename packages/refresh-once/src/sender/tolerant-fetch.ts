@@ -2,108 +2,102 @@
  * The HTTP client of `refreshOnce` in the sender. Node's `fetch` builds the request, follows
  * redirects and decompresses, as it would in the application. Its own parser would drop a response
  * with long or malformed headers, so a dispatcher sends on a connection of this package.
+ *
+ * What that connection can't do is left to Node, always before a byte of the request has left.
  */
 
 import type { ReceivedResponse } from "../../../../src/io/http/read-response.ts"
 import type { Fetch } from "../shared/types.ts"
 import { sendOnOwnConnection } from "./connect.ts"
 import { bodyStream } from "./direct-fetch.ts"
+import { type Dispatched, type Handler, knownHandler, proxyOfFetch } from "./undici.ts"
 
-/** What `fetch` passes to an undici dispatcher. */
-interface Dispatched {
-  readonly origin: string
-  readonly path: string
-  readonly method: string
-  readonly headers: Readonly<Record<string, string>>
-  readonly body: AsyncIterable<Uint8Array> | null
-}
+export const tolerantFetch: Fetch = async (url, init) =>
+  (await fetchWithDispatcher(url, init)) ?? plainFetch(url, init)
 
-/** Up to undici 7 (Node 25), `fetch` has the first four methods. Since then it has the others. */
-interface Handler {
-  onHeaders?(status: number, raw: Buffer[], resume: () => void, statusText: string): void
-  onData?(chunk: Buffer): void
-  onComplete?(): void
-  onError?(error: Error): void
-  onResponseStart?(controller: object, status: number, headers: object, statusText: string): void
-  onResponseData?(controller: object, chunk: Buffer): void
-  onResponseEnd?(): void
-  onResponseError?(controller: object, error: Error): void
-}
-
-export const tolerantFetch: Fetch = async (url, { signal, ...init }) => {
-  let last: ReceivedResponse | undefined
-  const send = async ({
-    body,
-    headers,
-    method,
-    origin,
-    path,
-  }: Dispatched): Promise<ReceivedResponse> => {
+/** Resolves with null if this `fetch` has an unknown handler. Nothing was sent then. */
+function fetchWithDispatcher(url: string, init: RequestInit): Promise<Response | null> {
+  const { signal } = init
+  // If `fetch` were aborted or got an error, it would drop the part of a body that has arrived.
+  const abort = new AbortController()
+  let bodyError: Error | null = null
+  let requests = 0
+  const send = async (request: Dispatched, handler: Handler): Promise<void> => {
     const chunks: Uint8Array[] = []
-    for await (const chunk of body ?? []) chunks.push(chunk)
-    const target = new URL(origin + path)
-    const all = { ...headers, connection: "close", host: target.host }
-    const request = { body: Buffer.concat(chunks), headers: all, method, signal }
-    last = await sendOnOwnConnection(target, request, {
-      isLikeFetch: true,
-      proxy: proxyOfFetch(target),
-    })
-    return last
+    for await (const chunk of request.body ?? []) chunks.push(chunk)
+    const response = await sendIfSupported(request, Buffer.concat(chunks), handler, signal)
+    bodyError = response?.error ?? null
+    if (response !== null) return handler.respond(response)
+    signal?.throwIfAborted()
+    signal?.addEventListener("abort", () => abort.abort(signal.reason))
+    handler.passOn({ ...request, body: request.body && replay(chunks) })
   }
-  const dispatch = (request: Dispatched, handler: Handler): void => {
-    send(request)
-      .then((response) => deliver(response, handler))
-      .catch((error: Error & { isUnsent?: boolean }) => {
-        // After a redirect, a server has seen the request.
-        error.isUnsent = error.isUnsent === true && last === undefined
-        handler.onError?.(error)
-        handler.onResponseError?.({}, error)
-      })
-  }
-  const response = await fetch(url, { ...init, dispatcher: { dispatch } } as object)
-  if (!last?.error || response.body === null) return response
-  // If `fetch` got the error, it would drop the part that has arrived.
-  return Object.defineProperty(response, "body", { value: bodyStream(response.body, last.error) })
-}
-
-function deliver({ body, headers, status, statusText }: ReceivedResponse, handler: Handler): void {
-  const rawHeaders = headers.flat().map((text) => Buffer.from(text, "latin1"))
-  const ignore = (): void => {}
-  const controller = { rawHeaders, abort: ignore, pause: ignore, resume: ignore }
-  handler.onHeaders?.(status, rawHeaders, ignore, statusText)
-  handler.onData?.(body)
-  handler.onComplete?.()
-  handler.onResponseStart?.(controller, status, {}, statusText)
-  if (body.length > 0) handler.onResponseData?.(controller, body)
-  handler.onResponseEnd?.()
+  const withBodyError = (response: Response): Response =>
+    bodyError === null || response.body === null
+      ? response
+      : Object.defineProperty(response, "body", { value: bodyStream(response.body, bodyError) })
+  return new Promise((resolve, reject) => {
+    const dispatch = (request: Dispatched, given: object): void => {
+      requests += 1
+      const handler = knownHandler(given)
+      if (handler !== null) send(request, handler).catch(handler.fail)
+      else if (requests === 1) resolve(null)
+      else reject(new Error("the redirect cannot be followed"))
+    }
+    fetch(url, { ...init, signal: abort.signal, dispatcher: { dispatch } } as object)
+      .then(withBodyError)
+      .then(resolve, (error: Error) => reject(requests > 1 ? asSent(error) : error))
+  })
 }
 
 /**
- * Returns the proxy that Node's `fetch` would use. Its rules differ from those of `proxyOf`:
- * `HTTP_PROXY` counts too, and a name in `NO_PROXY` covers its subdomains.
+ * Returns null if the route needs more than HTTP/1.1, directly or in a tunnel: SOCKS, a proxy that
+ * forwards `http:`, or HTTP/2. Nothing was sent then.
  */
-function proxyOfFetch({ hostname, port, protocol }: URL): string | null {
-  const isUsed = Object.getOwnPropertySymbols(globalThis).some(
-    (name) =>
-      (Reflect.get(globalThis, name) as object | undefined)?.constructor?.name ===
-      "EnvHttpProxyAgent",
+async function sendIfSupported(
+  { headers: given, method, origin, path }: Dispatched,
+  body: Buffer,
+  { forwardsPlainHttp }: Handler,
+  signal: RequestInit["signal"],
+): Promise<ReceivedResponse | null> {
+  const target = new URL(origin + path)
+  const proxy = proxyOfFetch(target)
+  const isForwarded = forwardsPlainHttp && target.protocol === "http:"
+  if (proxy !== null && (isForwarded || !/^https?:/i.test(proxy))) return null
+  const headers = { ...given, connection: "close", host: target.host }
+  const request = { body, headers, method, signal }
+  return sendOnOwnConnection(target, request, { isLikeFetch: true, proxy }).catch(
+    (error: NodeJS.ErrnoException & { readonly isUnsent?: true }) => {
+      // The server has rejected HTTP/1.1 in the TLS handshake (RFC 7301 §3.2).
+      if (error.isUnsent && error.code?.endsWith("NO_APPLICATION_PROTOCOL")) return null
+      throw error.isUnsent ? error : asSent(error)
+    },
   )
-  const variable = (name: string): string =>
-    process.env[name] ?? process.env[name.toUpperCase()] ?? ""
-  const isSecure = protocol === "https:"
-  const names = [
-    hostname,
-    `${hostname}:${port || (isSecure ? 443 : 80)}`,
-    hostname.replace(/^\[|\]$/g, ""),
-  ]
-  const isExcepted = variable("no_proxy")
-    .toLowerCase()
-    .split(/[\s,]/)
-    .filter(Boolean)
-    .some(
-      (one) =>
-        one === "*" || names.some((name) => `.${name}`.endsWith(`.${one.replace(/^\*?\./, "")}`)),
-    )
-  if (!isUsed || isExcepted) return null
-  return (isSecure && variable("https_proxy")) || variable("http_proxy") || null
+}
+
+/** Unlike a buffer, this is a body that undici can't send twice. */
+async function* replay(chunks: readonly Uint8Array[]): AsyncIterable<Uint8Array> {
+  yield* chunks
+}
+
+async function plainFetch(url: string, init: RequestInit): Promise<Response> {
+  const { subscribe, unsubscribe } = await import("node:diagnostics_channel")
+  let hasResponse = false
+  const onResponse = (message: unknown): void => {
+    hasResponse ||= (message as { request?: Dispatched }).request?.method !== "CONNECT"
+  }
+  subscribe("undici:request:headers", onResponse)
+  try {
+    return await fetch(url, init)
+  } catch (error) {
+    throw hasResponse ? asSent(error as Error) : error
+  } finally {
+    unsubscribe("undici:request:headers", onResponse)
+  }
+}
+
+/** A server may have seen the request whatever the code says, as when a redirect has failed. */
+function asSent(error: Error): Error {
+  Object.assign(error.cause ?? error, { isUnsent: false })
+  return error
 }

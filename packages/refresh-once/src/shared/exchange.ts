@@ -8,9 +8,9 @@ import type { Fetch, HttpRequest, HttpResponse, KeptResponse, Refresh, SendError
 /** The longest wait for a response, in ms. Node's `fetch` waits as long. */
 export const RESPONSE_WAIT_MAX_MS = 300_000
 const RESPONSE_MAX = 3_000_000
-/** These errors occur before anything is sent: no address, no connection, a bad certificate. */
+/** These errors occur before anything is sent: no address, no connection, no TLS handshake. */
 const UNSENT =
-  /^(?:ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ConnectionRefused|UND_ERR_CONNECT_TIMEOUT)$|CERT|^UNABLE_TO_/
+  /^(?:ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ConnectionRefused|UND_ERR_CONNECT_TIMEOUT)$|CERT|^UNABLE_TO_|NO_APPLICATION_PROTOCOL$/
 
 /** Marks a request that a `refreshOnce` is sending, so that a nested one passes it on. */
 export const OWN_REQUEST_MARKER: unique symbol = /* @__PURE__ */ Symbol.for("refresh-once.sent")
