@@ -156,7 +156,7 @@ test(
     one.hasOwnProcesses = false
     one.environment = { PATH: one.directory }
     const { issuer } = one.server
-    const answers = ["", "127.0.0.1:1", "quorate-publc", issuer, "quorate-public"]
+    const answers = ["", "127.0.0.1:1", "quorate-publc", issuer, "quorate-public", ""]
     const up = one.startHere(
       answers.map((answer) => () => answer),
       "up",
