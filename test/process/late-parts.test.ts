@@ -51,7 +51,12 @@ const NOT_CALLED = [
 ]
 
 /** Exports that no release reads from an `import()`, and that are gone. */
-const REMOVED_EXPORTS = new Set(["browserOpener", "stepText", "trustFor"])
+const REMOVED_EXPORTS = new Set([
+  "INVITER_UNREACHABLE_HINT",
+  "browserOpener",
+  "stepText",
+  "trustFor",
+])
 
 const libOf = (version: Version): string => join(releasedPackage(version).directory, "dist/lib")
 const todaysLib = (): string =>
