@@ -4,6 +4,8 @@
  * refresh is held back: every request is sent, with the newest token.
  */
 
+import { tryOrNull } from "../../core/base/errors.ts"
+
 /** The pause doubles with each new token that is rejected. A revocation waits at most `longest`. */
 const PAUSE_MS = { first: 15_000, longest: 300_000 }
 /** Beyond this, the endpoint whose last refresh is the oldest is forgotten. */
@@ -15,7 +17,8 @@ export const PAGE_ORIGIN = "https://page.invalid"
 export type Endpoint = `${string} ${string}`
 
 export function endpointOf(method: string | undefined, url: string | URL): Endpoint {
-  const { origin = "", pathname = "" } = URL.parse(String(url), PAGE_ORIGIN) ?? {}
+  // React Native and older browsers have no `URL.parse`.
+  const { origin = "", pathname = "" } = tryOrNull(() => new URL(String(url), PAGE_ORIGIN)) ?? {}
   return `${(method ?? "GET").toUpperCase()} ${origin}${pathname}`
 }
 

@@ -1,4 +1,4 @@
-import { afterEach, expect, test, vi } from "vitest"
+import { afterEach, expect, onTestFinished, test, vi } from "vitest"
 
 import { endpointOf } from "../../../src/io/http/endpoint-pauses.ts"
 import { RejectedTokens, type TokenOptions } from "../../../src/io/http/rejected-tokens.ts"
@@ -169,4 +169,13 @@ test("only the last 256 endpoints are remembered", async () => {
   expect(await send(POLLED, only("4"))).toBe(401)
   await others(1, "b")
   expect(await send(POLLED, only("5"))).toBe(200)
+})
+
+test("an endpoint is found without `URL.parse`, which React Native lacks", () => {
+  const parse = vi.spyOn(URL, "parse").mockImplementation(() => {
+    throw new TypeError("URL.parse is not a function")
+  })
+  onTestFinished(() => parse.mockRestore())
+
+  expect(endpointOf("post", "https://api.example/a?b")).toBe("POST https://api.example/a")
 })
