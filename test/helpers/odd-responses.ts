@@ -91,6 +91,10 @@ export const COMPLETE: Readonly<Record<string, Respond>> = {
   zstd: closing((json) => packed("zstd", zstdCompressSync(json))),
   deflate: closing((json) => packed("deflate", deflateSync(json))),
   "raw deflate": closing((json) => packed("deflate", deflateRawSync(json))),
+  "a plain, indented body that claims deflate": closing((json) =>
+    packed("deflate", Buffer.from(JSON.stringify(JSON.parse(json), null, 2))),
+  ),
+  "a plain body that claims zstd": withHeaders("content-encoding: zstd\r\n"),
   "a plain body that claims gzip": withHeaders("content-encoding: gzip\r\n"),
 }
 
