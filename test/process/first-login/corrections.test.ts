@@ -2,7 +2,7 @@
 
 // What `up` and `login` do with each option and each answer after a first login has failed.
 
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import { join } from "node:path"
@@ -136,6 +136,20 @@ describe.runIf(process.platform === "linux")("before the first login", () => {
       expect.stringContaining("The client ID"),
       expect.stringContaining("Its client secret"),
     ])
+  })
+
+  test("`up` reads a secret's file once, so it may be a pipe", async () => {
+    const { issuer } = await registeredServer(CONFIDENTIAL)
+    const desk = new Computer()
+    const file = desk.secretFile(SECRET)
+    await desk.run(["init", ...client(issuer), "--client-secret-file", file])
+    const pipe = join(desk.folder, "pipe")
+    execFileSync("mkfifo", ["-m", "600", pipe])
+    // After the secret, a second reader would find the pipe empty.
+    const writer = spawn("sh", ["-c", 'cat "$0" > "$1"; sleep 5; : > "$1"', file, pipe])
+    onTestFinished(() => void writer.kill())
+
+    expect(await desk.run(["up", "--client-secret-file", pipe])).toMatchObject({ code: 0 })
   })
 
   test("`up --yes` asks nothing", async () => {

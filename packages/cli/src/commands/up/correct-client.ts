@@ -65,36 +65,39 @@ export async function applyClientOptions(context: Context, options: InitOptions)
 /**
  * Changes some settings of a profile that never had a login, and keeps the others.
  *
- * @param change an empty `clientSecret` removes the secret.
+ * An empty `clientSecret` removes the secret.
+ *
  * @returns true if the profile was set up again.
  */
 export async function correctClient(
   context: Context,
   saved: SavedProvider,
-  change: InitOptions,
+  { clientSecretFile: file, ...given }: InitOptions,
 ): Promise<boolean> {
   const { clientId, issuer, scope } = saved.changed ?? saved.settings
+  // The file may be a pipe, which can be read only once.
+  const clientSecret =
+    file === undefined
+      ? given.clientSecret
+      : readSecret(SECRET_OPTION, file, given.clientId ?? clientId)
+  const change = { ...given, clientSecret }
   const ofServer = optionsOfServer(saved)
   const isOther = change.issuer !== undefined && isOtherIssuer(saved, change.issuer)
   const kept = { issuer: issuer ?? undefined, clientId, scope: scope ?? undefined }
   const options = { ...kept, ...(!isOther && ofServer), ...omitUndefined(change) }
   const withoutSecret = { ...options, clientSecret: undefined, clientAuthentication: undefined }
-  const again = await setUpClient(
-    context,
-    change.clientSecret === "" ? withoutSecret : options,
-  ).catch((error: unknown) => {
-    const isSame = !isOther && options.clientId === clientId && change.clientSecret !== ""
-    if (isSame && errorCodeOrNull(error) === "HOST_BUSY") return null
-    throw error
-  })
+  const again = await setUpClient(context, clientSecret === "" ? withoutSecret : options).catch(
+    (error: unknown) => {
+      const isSame = !isOther && options.clientId === clientId && clientSecret !== ""
+      if (isSame && errorCodeOrNull(error) === "HOST_BUSY") return null
+      throw error
+    },
+  )
   if (again?.created !== true) {
     // A program has the profile open, or `set scope` has replaced the scope that `init` has saved.
-    const file = change.clientSecretFile
-    const secret =
-      file === undefined ? change.clientSecret : readSecret(SECRET_OPTION, file, clientId)
     const rest = omitUndefined({
       scope: change.scope === scope ? undefined : change.scope,
-      clientSecret: again === null ? secret : undefined,
+      clientSecret: again === null ? clientSecret : undefined,
     })
     if (Object.keys(rest).length > 0)
       await withSession(context, (session) => session.setProvider(rest))
