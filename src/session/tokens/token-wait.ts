@@ -50,9 +50,10 @@ export interface Withholding {
   readonly isWithheld: boolean
   /**
    * @param timeoutAtMs on the monotonic clock.
-   * @returns a function for the end of this wait, which announces a withheld token at once.
+   * @returns a function for the end of this wait, which may announce a withheld token at once.
+   *   After a timeout it does.
    */
-  waitBegins(timeoutAtMs: number): () => void
+  waitBegins(timeoutAtMs: number): (hasTimedOut: boolean) => void
 }
 
 interface TokenWaitOptions extends Pick<GetTokenOptions, "failFast" | "signal"> {
@@ -81,7 +82,7 @@ export class TokenWait {
   readonly #options: TokenWaitOptions
   readonly #untilMs: number
   readonly #cancelTimeout: () => void
-  readonly #releaseWithheld: (() => void) | undefined
+  readonly #releaseWithheld: ((hasTimedOut: boolean) => void) | undefined
   readonly #onAbort = (): void => this.fail(this.#options.signal?.reason)
   #resolve: (token: CurrentToken) => void = () => {}
   #reject: (error: unknown) => void = () => {}
@@ -105,7 +106,7 @@ export class TokenWait {
     const timeoutAtMs = clock.nowMs() + timeoutMs
     this.#releaseWithheld = options.withholding?.waitBegins(timeoutAtMs)
     this.#cancelTimeout = clock.timer(timeoutAtMs, () => {
-      this.#releaseWithheld?.()
+      this.#releaseWithheld?.(true)
       if (!this.#isOver) this.fail(timedOut(status()))
     })
     signal?.addEventListener("abort", this.#onAbort, { once: true })
@@ -217,7 +218,8 @@ export class TokenWait {
     this.#cancelSearch()
     this.#options.signal?.removeEventListener("abort", this.#onAbort)
     // A wait may end while the back end announces something, so this must not call it now.
-    if (this.#releaseWithheld !== undefined) queueMicrotask(this.#releaseWithheld)
+    const release = this.#releaseWithheld
+    if (release !== undefined) queueMicrotask(() => release(false))
   }
 
   #canRecoverFrom(cause: string | null): boolean {

@@ -3,7 +3,8 @@
  * it is the only copy of the login, and for how long callers don't get it.
  *
  * A job may exit as soon as it has a token. So while the store responds but fails to save the pair,
- * callers wait for the next write. They get the unsaved pair as soon as one of them stops waiting.
+ * callers wait for the next write. They get the unsaved pair when one of them times out, or none
+ * waits any more.
  */
 
 import type { RefreshPlanner } from "#internal/core/refresh/planner/planner"
@@ -56,15 +57,15 @@ export class UnsavedPair implements Withholding {
     return this.isOnlyCopy || (this.#exists && isBusy())
   }
 
-  waitBegins(timeoutAtMs: number): () => void {
+  waitBegins(timeoutAtMs: number): (hasTimedOut: boolean) => void {
     const { clock, health } = this.#options
     const cancel = clock.timer(timeoutAtMs - LAST_WRITE_MS, () => {
       if (this.isWithheld) health.skipPause()
     })
     this.#waits.add(cancel)
-    return () => {
+    return (hasTimedOut) => {
       cancel()
-      if (this.#waits.delete(cancel)) this.#release()
+      if (this.#waits.delete(cancel) && (hasTimedOut || this.#waits.size === 0)) this.#release()
     }
   }
 

@@ -148,6 +148,22 @@ test("an aborted call fails, and the next one gets the unsaved token", async () 
   expect(job.results).toEqual(["AbortError", 2])
 })
 
+test("an aborted call doesn't end the wait of another", async () => {
+  const job = await Job.loggedIn()
+  const caller = new AbortController()
+  job.call({ signal: caller.signal })
+  job.call()
+  await job.fillStoreDuringRefresh()
+  await job.runFor(2_000)
+
+  caller.abort()
+  await job.runFor(10_000)
+
+  expect(job.results).toEqual(["AbortError"])
+  await job.runFor(30_000)
+  expect(job.results).toEqual(["AbortError", 2])
+})
+
 test("if no call waits, the token is withheld for the default timeout", async () => {
   const job = await Job.loggedIn()
   job.need(0)
