@@ -2,6 +2,10 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http"
 
+import { onTestFinished, vi } from "vitest"
+
+import { EndpointPauses } from "../../src/io/http/endpoint-pauses.ts"
+
 /** After a 401, another there, one elsewhere, another at the first, a success, and a 401. */
 export const REFRESHES_WITH_PAUSE: readonly number[] = [1, 1, 2, 2, 2, 3]
 
@@ -24,6 +28,7 @@ export function rejectingEndpoint(): RejectingEndpoint {
   return {
     answer: (_, response) => void response.writeHead(status).end(),
     async play(send, refreshes) {
+      keepPauses()
       const counts: number[] = []
       const steps = [
         ["a?1", 401],
@@ -41,4 +46,21 @@ export function rejectingEndpoint(): RejectingEndpoint {
       return counts
     },
   }
+}
+
+/** On a busy machine the story could outlast the first pause, so no time passes for a pause. */
+function keepPauses(): void {
+  const startMs = performance.now()
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its object
+  const { isPaused } = EndpointPauses.prototype
+  const spy = vi.spyOn(EndpointPauses.prototype, "isPaused")
+  onTestFinished(() => spy.mockRestore())
+  spy.mockImplementation(function (this: EndpointPauses, endpoint) {
+    const clock = vi.spyOn(performance, "now").mockReturnValue(startMs)
+    try {
+      return isPaused.call(this, endpoint)
+    } finally {
+      clock.mockRestore()
+    }
+  })
 }
