@@ -1,3 +1,5 @@
+import { setTimeout as pause } from "node:timers/promises"
+
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { LoginRunner } from "../../src/member/login/login-runner.ts"
@@ -21,4 +23,22 @@ test("a demand reaches the login in at most eight frames", async () => {
   expect(callers.at(-1)).toContain("getToken")
   // The eighth frame is `LoginRunner.demand` itself.
   expect(callers.length).toBeLessThanOrEqual(7)
+})
+
+test("a demand that throws leaves no wait behind that would time out unhandled", async () => {
+  const { session } = await loggedIn(await server())
+  const demand = vi.spyOn(LoginRunner.prototype, "demand").mockImplementationOnce(() => {
+    throw new Error("broken")
+  })
+  const unhandled = vi.fn<() => void>()
+  process.on("unhandledRejection", unhandled)
+  onTestFinished(() => {
+    process.off("unhandledRejection", unhandled)
+    demand.mockRestore()
+  })
+
+  await expect(session.getToken({ mode: "force", timeoutMs: 200 })).rejects.toThrow("broken")
+  await pause(400)
+
+  expect(unhandled).not.toHaveBeenCalled()
 })

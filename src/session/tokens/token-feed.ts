@@ -172,6 +172,11 @@ export class TokenFeed {
       if (failFast === true) coordinator.hurry()
       const demand = this.#demandAfter(seen, { ...wanted, force })
       if (demand !== null) coordinator.demand(demand)
+    } catch (error) {
+      // Otherwise the wait would go on, and nobody would handle its timeout.
+      wait.fail(error)
+    }
+    try {
       return await wait.token
     } catch (error) {
       this.#parts.fallback?.gaveUp()
