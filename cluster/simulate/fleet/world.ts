@@ -322,7 +322,7 @@ export class FleetProcess {
     for (const { name } of this.#directories) slots.has(name)
   }
 
-  /** Takes a slot over, hands in what is left in it, and gives it up, as the product's spool does. */
+  /** Takes a slot over, hands in what is left in it, and releases it, like the real spool. */
   #adopt(spool: string, opener: Opener, slots: WorkerSlots): WorkerSlot | null {
     const directory = this.#directories.find(({ name }) => name === spool)
     const slot = directory?.open(opener) ?? null

@@ -17,7 +17,7 @@ interface LeftSlotOptions {
   readonly handIn: (login: string) => Promise<void>
 }
 
-/** Hands in the responses in the slot, as soon as its refresh worker has stopped waiting for one. */
+/** Hands in the responses in the slot, once its refresh worker has stopped waiting for one. */
 export async function emptyLeftSlot(
   { worker }: WorkerSlot,
   { clock, handIn, isClosed }: LeftSlotOptions,

@@ -1,7 +1,7 @@
 /**
  * One login of a fleet, as a session sees it (`Coordinator`). The whole fleet is one member, and
  * this is one of its processes. This file connects the parts: the log is in `record-log.ts`, the
- * store's failures are in `store-health.ts`, and the refresh rules are the same as for every member.
+ * store's failures are in `store-health.ts`, and the refresh rules are those of every member.
  */
 
 import { tryOrNull, isQuorateError, type QuorateError } from "#base/errors"

@@ -165,8 +165,8 @@ export class StoreHealth {
 
   /**
    * Between two attempts to write, the planner acts as without a store: it proposes nothing, and
-   * after a while it gives callers the pair that isn't saved yet. To withhold that pair, the planner
-   * keeps its leader, and the login rejects its proposals until the pause is over.
+   * after a while it gives callers the pair that isn't saved yet. To withhold that pair, the
+   * planner keeps its leader, and the login rejects its proposals until the pause is over.
    */
   updateLeader(): void {
     const { decide, isWithholding } = this.#options

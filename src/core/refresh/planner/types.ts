@@ -117,7 +117,7 @@ export type PlannerInput =
   | { readonly type: "proposal-ended"; readonly key: string; readonly result: ProposalEnd }
   | { readonly type: "wake" }
 
-/** A pair that a peer has shown and that the log lacks. Only the member that fetched it proposes it. */
+/** A pair that a peer has shown and the log lacks. Only the member that fetched it proposes it. */
 export interface AwaitedPair {
   readonly pair: TokenPair
   /**

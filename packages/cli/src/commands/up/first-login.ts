@@ -30,7 +30,8 @@ import {
 interface FirstLoginOptions {
   /**
    * True if an earlier `up` has set the profile up, and this one corrects nothing. Its login may
-   * have failed on the server's page, which only the user has seen, so the client is asked for again.
+   * have failed on the server's page, which only the user has seen, so `up` asks for the client
+   * again.
    */
   readonly isRepeated: boolean
   /** True if the user wants no questions. */
