@@ -1,6 +1,6 @@
 # An image of quorate's command with the clients of Redis and PostgreSQL. In a clone of this repository:
 #
-#   npm install && npm pack
+#   npm install && npm run build && npm pack
 #   docker build --file examples/Dockerfile --tag registry.example.com/quorate .
 #   docker push registry.example.com/quorate
 FROM node:24-slim

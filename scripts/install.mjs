@@ -1,7 +1,7 @@
 /**
- * Before `npm start` and `npm test`: installs the packages that package-lock.json names, unless
- * they are there, and builds what has changed. A newcomer's own Node runs this file, which may be
- * too old for all the other files here.
+ * The first step of `npm start` and `npm test`: installs the packages that package-lock.json names,
+ * unless they are there, and builds what has changed. A newcomer's own Node runs this file, which
+ * may be too old for all the other files here.
  */
 
 import { spawn } from "node:child_process"
@@ -24,14 +24,18 @@ const isInstalled =
   existsSync("node_modules/.package-lock.json") &&
   existsSync(BUILT_OF) &&
   readFileSync(BUILT_OF).equals(readFileSync("package-lock.json"))
+// This comes first, because npm would fetch the checkout's Node again if its command is missing.
+restoreNodeCommand()
 if (isInstalled && isNodeMissing()) fail(NODE_PROBLEM)
-else if (isInstalled) {
-  restoreNodeCommand()
-  run("node scripts/build.ts", "inherit")
-} else {
+else if (isInstalled) run("node scripts/build.ts", "inherit")
+else {
   process.stdout.write("Setting up this checkout, once. It takes some minutes.\n")
   const progress = showProgress()
-  const npm = run("npm install --no-progress --loglevel=http", "pipe")
+  // With `ignore-scripts`, npm doesn't run the second step by itself.
+  const npm = run(
+    "npm install --no-progress --loglevel=http && node scripts/prepare.mjs --installed",
+    "pipe",
+  )
   const errors = []
   createInterface({ input: npm.stderr }).on("line", (line) => {
     if (line.startsWith("npm http")) progress.lookedUp()

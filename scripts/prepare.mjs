@@ -4,7 +4,8 @@
  * user's may be too old for TypeScript.
  *
  * This is the `postprepare` script, which npm runs only for the project that it installs into.
- * Users of the tarball would be asked to approve a `prepare` script.
+ * Users of the tarball would be asked to approve a `prepare` script. With `ignore-scripts` npm
+ * doesn't run it, so the scripts that build a package begin with it too.
  */
 
 import { spawnSync } from "node:child_process"

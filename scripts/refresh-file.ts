@@ -1,6 +1,6 @@
 /**
  * Builds the packages `refresh-once` and `refresh-file`, which have the same code as
- * `quorate/fetch` and `quorate/file`. npm runs it before it packs one of them.
+ * `quorate/fetch` and `quorate/file`. It runs before one of them is packed.
  */
 
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"

@@ -42,7 +42,9 @@ export function pack(directory: string): string {
   const copy = join(directory, "copy")
   for (const part of PARTS) cpSync(join(ROOT, part), join(copy, part), { recursive: true })
   symlinkSync(join(ROOT, "node_modules"), join(copy, "node_modules"), "junction")
-  npm(copy, "pack", "--silent", "--pack-destination", "..")
+  // The user's `ignore-scripts` would leave the build out.
+  npm(copy, "run", "--silent", "prepack")
+  npm(copy, "pack", "--silent", "--ignore-scripts", "--pack-destination", "..")
   return join(directory, TARBALL)
 }
 

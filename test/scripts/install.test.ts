@@ -12,14 +12,19 @@ import { testDirectory } from "../io/storage/directory.ts"
 const PACKAGES =
   "mkdir -p node_modules/esbuild dist/checkout; touch node_modules/.package-lock.json"
 const OWN = relative(ROOT, ownNode() ?? ROOT)
-const NODE = `mkdir -p ${dirname(OWN)}; touch ${OWN}`
+const NODE = `mkdir -p ${dirname(OWN)}; ln -s '${process.execPath}' ${OWN}`
 const BUILD = "cp package-lock.json dist/checkout"
 const ONE_LINE = /^Install Node [\d.]+ or newer from nodejs\.org: this is Node [^\n]+\n$/
 
 /** Returns what `npm start` does first, in a new checkout whose `npm install` is this script. */
 function checkout(npm: string): (version: string) => { status: number | null; stderr: string } {
   const cwd = testDirectory()
-  for (const part of ["scripts/install.mjs", "scripts/node", "package-lock.json"])
+  for (const part of [
+    "scripts/install.mjs",
+    "scripts/prepare.mjs",
+    "scripts/node",
+    "package-lock.json",
+  ])
     cpSync(join(ROOT, part), join(cwd, part), { recursive: true })
   writeFileSync(join(cwd, "scripts/build.ts"), "")
   mkdirSync(join(cwd, "bin"))
