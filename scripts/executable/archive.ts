@@ -39,8 +39,11 @@ export function archive(files: ReleaseFiles, out: string): string {
   mkdirSync(directory, { recursive: true })
   for (const path of Object.values(files)) copyFileSync(path, join(directory, basename(path)))
   const path = join(out, `${name}.${platform === "win32" ? "zip" : "tar.gz"}`)
+  // In Git Bash, GNU tar comes first in the PATH. It can't write zip, and takes `C:` for a host.
+  const windows = process.env["SystemRoot"] ?? "C:\\Windows"
+  const tar = platform === "win32" ? join(windows, "System32", "tar.exe") : "tar"
   // `-a` takes the format from the file's name.
-  execFileSync("tar", [...(OWNER[platform] ?? []), "-acf", path, "-C", out, name])
+  execFileSync(tar, [...(OWNER[platform] ?? []), "-acf", path, "-C", out, name])
   rmSync(directory, { recursive: true })
   return path
 }
