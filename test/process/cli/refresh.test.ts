@@ -45,6 +45,20 @@ test("`quorate refresh` finds tokens deeper in the file with --at, and its hint 
   expect(as.counters()).toMatchObject({ refreshes: 1 })
 })
 
+test("`quorate refresh --rejected` reads its text as `quorate token` does", async () => {
+  const as = await server()
+  const home = directory()
+  const file = join(home, "credentials.json")
+  const old = await as.mint()
+  writeFileSync(file, JSON.stringify({ ...old, expires_at: 4e9 }), { mode: 0o600 })
+  const argv = ["refresh", file, "--issuer", as.issuer, "--client-id", as.clientId]
+  const reject = (text: string) => runHere([...argv, "--rejected", text], { HOME: home }, "").ended
+
+  expect((await reject(`TOKEN=${old.access_token}`)).stderr).toContain("Pass only the token")
+  expect((await reject(`"${old.access_token}"`)).stdout).not.toContain(old.access_token)
+  expect(as.counters()).toMatchObject({ refreshes: 1 })
+})
+
 test("`quorate refresh` without a server's address is a usage error", async () => {
   const { code, stderr } = await runHere(["refresh", "x.json", "--client-id", "app"], {}, "").ended
 

@@ -205,6 +205,21 @@ test("`token --rejected` accepts the Authorization header of the rejected reques
   expect(new Set([access_token, header.stdout.trim(), again.stdout.trim()]).size).toBe(3)
 })
 
+test("`token --rejected` strips quotation marks, and notes other text around the token", async () => {
+  const one = await lab()
+  const { access_token } = await one.loggedIn()
+
+  const named = await one.run("token", "--rejected", `TOKEN=${access_token}`)
+  const quoted = await one.runWithInput(`"${access_token}"\n`, "token", "--rejected", "-")
+  const empty = await one.run("token", "--rejected", '""')
+
+  expect(named).toMatchObject({ code: 0, stdout: `${access_token}\n` })
+  expect(named.stderr).toContain("Pass only the token")
+  expect(named.stderr).not.toContain(access_token)
+  expect(empty).toEqual({ ...quoted, code: 0, stderr: "" })
+  expect(one.server.counters()).toMatchObject({ refreshes: 1 })
+})
+
 test("`token --resource` prints the token for one API of the login, and rejects an API that the login does not name", async () => {
   const one = await lab({ apiScopes: API_SCOPES })
   await one.setUp()

@@ -11,7 +11,7 @@ import { readFileTokens, refreshFile, type TokenFields } from "#refresh-once/cli
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { parseNameValueOptions, readInput, readSecret, clientSecretFromText } from "../../input.ts"
-import { rejectedOf } from "./token.ts"
+import { noteIfTokenIsInside, rejectedOf } from "./rejected.ts"
 
 export interface RefreshOptions {
   readonly clientId: string
@@ -62,6 +62,7 @@ export async function refresh(
   })
   const read = readFileTokens(JSON.stringify(tokens), statSync(file).mtimeMs, { ...fields, at: "" })
   const { accessToken = "", endsAtMs: expiresAt = null, lacksZone, tokenType } = read ?? {}
+  noteIfTokenIsInside(output, rejected, accessToken)
   if (expiresAt === null)
     output.note(
       "the file has no expiry time, so its token is only refreshed with --rejected or --force",

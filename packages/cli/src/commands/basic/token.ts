@@ -3,9 +3,9 @@
 import type { TokenTarget } from "#oauth/targets"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
-import { readInput } from "../../input.ts"
 import { printToken } from "../../terminal/token-text.ts"
 import { validToken } from "../../valid-token.ts"
+import { noteIfTokenIsInside, rejectedOf } from "./rejected.ts"
 
 export interface TokenOptions extends TokenTarget {
   /** In ms, like `timeout`. */
@@ -26,22 +26,8 @@ export async function token(context: Context, options: TokenOptions): Promise<vo
   const { audience, resource, scope } = options
   const target = { audience, resource, scope }
   const wanted = { ...target, minTtlMs, rejected, mode, timeoutMs } as const
-  await validToken(context, wanted, (found) => printToken(context.output, found, header))
-}
-
-/** @throws QuorateError kind `usage`. */
-export async function rejectedOf(
-  value: string | undefined,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  if (value === undefined) return undefined
-  const input = value === "-" ? await readInput("--rejected", "-", signal) : value
-  // Users may paste the rejected token together with the words around it, as in a request or in the
-  // output of --header.
-  const text = input.trim().replace(/^(?:authorization: *)?bearer +/i, "")
-  if (text === "") throw cliUsageError("--rejected must not be empty")
-  if (text.startsWith("sha256:") && !/^sha256:[0-9A-Fa-f]{64}$/.test(text)) {
-    throw cliUsageError("--rejected: after sha256: there must be 64 hexadecimal digits")
-  }
-  return text
+  await validToken(context, wanted, (found) => {
+    noteIfTokenIsInside(context.output, rejected, found.accessToken)
+    printToken(context.output, found, header)
+  })
 }
