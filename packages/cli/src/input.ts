@@ -19,7 +19,8 @@ import { cliUsageError } from "./failure.ts"
  */
 const BYTES_MAX = 1_048_576
 const LINE_FEED = 10
-const NEXT_LINE_MS = 1_000
+/** The lines of one paste arrive within this time of each other. */
+export const NEXT_LINE_MS = 1_000
 
 /**
  * Reads all of `source`.

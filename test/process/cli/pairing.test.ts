@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { setImmediate as nextTick } from "node:timers/promises"
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test } from "vitest"
 
 import { type JsonObject, type Lab, lab } from "./quorate.ts"
 
@@ -222,3 +222,21 @@ test("`invite` says when there is no login to share", { tags: "long" }, async ()
 
   expect(stderr).toContain("there is no login to share yet")
 })
+
+test.for(["up", "join"])(
+  "the prompt of `%s` reads all lines of a wrapped ticket",
+  async (command) => {
+    const one = await lab()
+    await one.loggedIn()
+    await one.start("run").prints(/started/)
+    const ticket = String((await one.json("invite")).value["ticket"])
+    const paste = () => ticket.replaceAll(/.{40}/g, "$&\r\n").trim()
+    const laptop = ["--profile", join(one.directory, "laptop")]
+    onTestFinished(async () => void (await one.run("down", ...laptop)))
+
+    const { code, stderr } = await one.startHere([paste], command, "--json", ...laptop).ended
+
+    expect(code, stderr).toBe(0)
+    expect((await one.json("members")).value["members"]).toHaveLength(2)
+  },
+)

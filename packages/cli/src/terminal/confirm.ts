@@ -3,12 +3,14 @@
  * clear yes means no.
  */
 
-import { createInterface } from "node:readline/promises"
+import { on } from "node:events"
+import { createInterface, type Interface } from "node:readline/promises"
 import { Writable } from "node:stream"
 
 import { refusedError } from "#base/errors"
 import type { Context } from "../context.ts"
 import { cliUsageError } from "../failure.ts"
+import { NEXT_LINE_MS } from "../input.ts"
 import { COLUMNS, replaceControlCharacters } from "./output.ts"
 import { wrapTerminalText } from "./text.ts"
 
@@ -136,15 +138,18 @@ export async function answeredOrNull(
  * Asks for a secret, such as a ticket. It isn't shown, doesn't end up in the shell's history, and
  * isn't among the arguments that other users can see.
  *
- * @returns one line, or "" at the end of the input.
+ * @param isWhole returns false if the secret may go on in another line.
+ * @returns "" at the end of the input.
  * @throws the signal's reason.
  */
 export async function askSecret(
   question: string,
   signal: AbortSignal,
   terminal: Terminal = process,
+  isWhole: (text: string) => boolean = () => true,
 ): Promise<string> {
-  return (await asked(`${question} (what you paste stays hidden):`, signal, terminal, true)) ?? ""
+  const prompt = `${question} (what you paste stays hidden):`
+  return (await asked(prompt, signal, terminal, { isWhole })) ?? ""
 }
 
 /**
@@ -156,9 +161,10 @@ async function asked(
   question: string,
   signal: AbortSignal,
   { stderr, stdin }: Terminal,
-  isSecret = false,
+  secret?: { readonly isWhole: (text: string) => boolean },
 ): Promise<string | null> {
   signal.throwIfAborted()
+  const isSecret = secret !== undefined
   if (stdin.isTTY === true && stderr.isTTY !== true)
     throw cliUsageError(
       `a question needs an interactive terminal: ${question.split("\n")[0] ?? ""}`,
@@ -177,7 +183,9 @@ async function asked(
   const ended = new Promise<null>((resolve) => lines.once("close", () => resolve(null)))
   if (isSecret) stderr.write(prompt)
   try {
-    const answer = await Promise.race([lines.question(prompt, { signal }), ended])
+    const answer = await (isSecret
+      ? pastedLines(lines, secret.isWhole, signal)
+      : Promise.race([lines.question(prompt, { signal }), ended]))
     if (isSecret || answer === null) stderr.write("\n")
     return answer
   } catch (error) {
@@ -187,6 +195,32 @@ async function asked(
   } finally {
     lines.close()
   }
+}
+
+/**
+ * Reads lines until the text is whole, or the paste has ended, so that the shell gets none of them.
+ *
+ * @returns null if the input ends before the first line.
+ */
+async function pastedLines(
+  lines: Interface,
+  isWhole: (text: string) => boolean,
+  signal: AbortSignal,
+): Promise<string | null> {
+  let text: string | null = null
+  let timer: NodeJS.Timeout | undefined
+  try {
+    for await (const [line] of on(lines, "line", { signal, close: ["close"] })) {
+      text = text === null ? String(line) : `${text}\n${String(line)}`
+      if (isWhole(text)) break
+      clearTimeout(timer)
+      // The last line of a paste may wait for the user's Enter.
+      timer = setTimeout(() => lines.line === "" && lines.close(), NEXT_LINE_MS)
+    }
+  } finally {
+    clearTimeout(timer)
+  }
+  return text
 }
 
 function nowhere(): Writable {

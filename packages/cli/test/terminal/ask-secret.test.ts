@@ -22,6 +22,33 @@ test("a ticket that is pasted at the prompt is read completely and not shown", a
   expect(at.shown()).toBe("ticket (what you paste stays hidden): \n")
 })
 
+const endsWithStop = (text: string) => text.endsWith(".")
+
+test("a wrapped secret is read until it is whole, even if Enter comes much later", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] })
+  onTestFinished(() => void vi.useRealTimers())
+  const at = terminal()
+
+  const asked = askSecret("ticket", signal, at, endsWithStop)
+  at.stdin.write("one\r\ntwo\rthree.")
+  await new Promise(setImmediate)
+  vi.advanceTimersByTime(60_000)
+  at.stdin.write("\r")
+
+  expect(await asked).toBe("one\ntwo\nthree.")
+})
+
+test("a secret that never becomes whole is read to the end of the paste", async () => {
+  const at = terminal()
+
+  const asked = askSecret("ticket", signal, at, endsWithStop)
+  at.stdin.write("one\r")
+  await new Promise(setImmediate)
+  at.stdin.write("two\r")
+
+  expect(await asked).toBe("one\ntwo")
+})
+
 test("a prompt for a secret returns nothing at the end of the input, and ends at a signal", async () => {
   const [ended, interrupted] = [terminal(), terminal()]
   const controller = new AbortController()
