@@ -3,7 +3,7 @@
  * long-running process or has to outlive it.
  */
 
-import { spawn } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { text } from "node:stream/consumers"
 
@@ -52,10 +52,8 @@ export async function tokenFromProcess(
 /**
  * Starts a process that keeps running when this one ends. Its input may be secret, so it goes
  * through a pipe.
- *
- * @returns its process ID.
  */
-export function spawnDetached(args: readonly string[], input: string): number | undefined {
+export function spawnDetached(args: readonly string[], input: string): ChildProcess {
   const [program, ...first] = ownCommand([...process.execArgv, ...LOW_MEMORY_V8_FLAGS])
   const child = spawn(program, [...first, ...args], {
     detached: true,
@@ -66,7 +64,7 @@ export function spawnDetached(args: readonly string[], input: string): number | 
   child.on("error", () => {})
   child.stdin.on("error", () => {}).end(input)
   child.unref()
-  return child.pid
+  return child
 }
 
 /** The reverse of `describeFailure` and `exitCodeOf`. */

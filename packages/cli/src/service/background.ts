@@ -3,6 +3,7 @@
  * systems that can't start services, such as containers and Linux without systemd.
  */
 
+import type { ChildProcess } from "node:child_process"
 import { existsSync } from "node:fs"
 
 import { retryableError } from "#base/errors"
@@ -12,8 +13,8 @@ import { isRunning, lockPath, stopAndWait } from "./stop-file.ts"
 /** How long the process may take to end, in ms. It may have to finish a refresh first. */
 const ENDING_MS = 30_000
 
-export function startBackground(profile: string): void {
-  spawnDetached(["run", "--background", "--profile", profile], "")
+export function startBackground(profile: string): ChildProcess {
+  return spawnDetached(["run", "--background", "--profile", profile], "")
 }
 
 export function hasBackgroundProcess(profile: string): boolean {

@@ -24,7 +24,7 @@ export async function waitForKeychain({ output, profile, signal }: Context): Pro
   const unlocked = new AbortController()
   // A process that creates the socket has read the key.
   const watcher = tryOrNull(() =>
-    watch(profile, (_, name) => name === "socket" && unlocked.abort()),
+    watch(profile, (_, name) => name === "socket" && unlocked.abort()).on("error", () => {}),
   )
   output.note(`the keychain is locked. Trying again in ${text}, or when a program opens this login`)
   await sleep(ms, undefined, { signal: AbortSignal.any([signal, unlocked.signal]) }).catch(() => {})

@@ -4,11 +4,12 @@
  * ends when its stop file is removed.
  */
 
-import { existsSync, watch, writeFileSync } from "node:fs"
+import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { removeDraft } from "#files/name-draft"
 import { machineLock, waitUntilLockIsFree } from "#internal/io/machine/lock"
+import { watchOrPoll } from "./watch-or-poll.ts"
 
 /** The process that `quorate up` starts itself, or the one that a Windows task starts. */
 export type ProcessKind = "background" | "task"
@@ -69,14 +70,14 @@ export function stopSignal(profile: string, kind: ProcessKind): AbortSignal | nu
   const ended = new AbortController()
   const files = stopFiles(profile, kind)
   writeFileSync(files[0], "", { mode: 0o600 })
-  const watchers = files.map((file) => watch(file, { persistent: false }, check))
+  const stops = files.map((file) => watchOrPoll(file, check))
   // Without this reference the lock would be garbage-collected, and released, much earlier.
   process.once("exit", () => lock.close())
   return ended.signal
 
   function check(): void {
     if (files.every((file) => existsSync(file))) return
-    watchers.forEach((watcher) => watcher.close())
+    stops.forEach((stop) => stop())
     // Windows starts a task's next process without waiting for this one.
     if (kind === "task") lock.close()
     ended.abort()

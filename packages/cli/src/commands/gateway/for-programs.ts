@@ -4,7 +4,7 @@
  * of them takes over.
  */
 
-import { mkdirSync, watch } from "node:fs"
+import { mkdirSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { isQuorateError } from "#base/errors"
@@ -20,6 +20,7 @@ import { userLogins } from "#gateway/clients"
 import { openProfileDirectory } from "#internal/io/machine/profile"
 import type { Session } from "#api/types"
 import { waitForAbort, type Context } from "../../context.ts"
+import { watchOrPoll } from "../../service/watch-or-poll.ts"
 import type { Tell } from "../basic/run.ts"
 
 /**
@@ -82,13 +83,11 @@ async function programsAdopted(profile: string, signal: AbortSignal): Promise<vo
   await new Promise<void>((resolve) => {
     const look = (): void => {
       if (!signal.aborted && !isNeeded()) return
-      watcher.close()
+      stop()
       signal.removeEventListener("abort", look)
       resolve()
     }
-    const watcher = watch(gatewayClients, { persistent: false }, look)
-    // The watcher fails if the folder is deleted together with its profile.
-    watcher.on("error", () => {})
+    const stop = watchOrPoll(gatewayClients, look)
     signal.addEventListener("abort", look)
     look()
   })

@@ -70,7 +70,7 @@ export function loginAt(
       return spawnDetached(
         ["mcp", "login", "-"],
         `${JSON.stringify({ ...login, ...wanted, directory })}\n`,
-      )
+      ).pid
     },
     command: withUrlAdvice(command, urlPlace),
     tellUser: note,
