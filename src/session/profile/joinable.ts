@@ -35,7 +35,9 @@ const OUTCOMES: ReadonlySet<LogEntry["type"] | undefined> = new Set(["login", "r
  * True if the cluster contains nothing but settings: there was no login, and no device has joined.
  * A storage witness is such a setting.
  */
-export function isUntouched({ membersFile, stateDb }: ProfileDirectory): boolean {
+export function isUntouched({ gatewayClients, membersFile, stateDb }: ProfileDirectory): boolean {
+  // The record of an interrupted move may have a login that the log lacks.
+  if (moveRecordsIn(gatewayClients).length > 0) return false
   const view = sqliteView(stateDb)
   if (existsSync(membersFile) || view.readBlob("admission") !== null) return false
   // The founders of a members file may be in no entry yet.
