@@ -24,8 +24,16 @@ interface Found {
   readonly isRenewed: boolean
 }
 
+interface Context {
+  readonly found: Found
+  readonly usual: readonly string[]
+  readonly secureContext: Tls.SecureContext
+}
+
 /** The authorities that Node doesn't trust by itself. */
 let found: Found | null = null
+/** The last context, and what it was made of. Making one blocks the process for 30 ms or more. */
+let made: Context | null = null
 
 /** Returns the TLS options that trust these authorities in addition to Node's own. */
 export function authorities(): Pick<Tls.ConnectionOptions, "ca" | "secureContext"> {
@@ -38,11 +46,13 @@ export function authorities(): Pick<Tls.ConnectionOptions, "ca" | "secureContext
   // A renewed authority may have its old name, and OpenSSL takes the first one with that name.
   if (isListed && (found.isRenewed || !isNode))
     return { ca: [...new Set([...found.certificates, ...usual])] }
+  if (made?.found === found && made.usual === usual) return { secureContext: made.secureContext }
   // `ca` would replace OpenSSL's store. Node can't list that store, and a build that uses it by
   // default, such as Homebrew's, lists the bundled authorities instead.
   const secureContext = tls.createSecureContext()
   const store = secureContext.context as { addCACert(certificate: string): void }
   for (const certificate of found.certificates) store.addCACert(certificate)
+  made = { found, usual, secureContext }
   return { secureContext }
 }
 

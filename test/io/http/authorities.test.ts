@@ -56,3 +56,30 @@ test.for([
     expect(stdout.trim().split("\n")).toEqual(["200", between, "200"])
   },
 )
+
+test(
+  "connections share one context until an authority is added",
+  { tags: "long" },
+  async ({ skip }) => {
+    const [first, second] = [selfSigned(), selfSigned("other")]
+    if (first === null || second === null) return skip("needs openssl")
+    const file = join(testDirectory(), "system.pem")
+    writeFileSync(file, first.cert)
+    const source = JSON.stringify(new URL("authorities.ts", SOURCE).href)
+    const program = `const { authorities, nodeTls, readAuthorities } = await import(${source})
+    readAuthorities()
+    const contexts = [authorities(), authorities()]
+    nodeTls().setDefaultCACertificates([process.env.ADDED])
+    contexts.push(authorities())
+    console.log(contexts.map((one) => one.secureContext === contexts[0].secureContext).join())`
+    const env = { SSL_CERT_FILE: file, ADDED: String(second.cert) }
+
+    const { stdout } = await promisify(execFile)(
+      process.execPath,
+      ["--input-type=module", "-e", program],
+      { env },
+    )
+
+    expect(stdout.trim()).toBe("true,true,false")
+  },
+)
