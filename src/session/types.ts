@@ -168,11 +168,12 @@ export interface Session {
   /**
    * Like `fetch`, but adds the access token. After a 401 it retries with a newer token, provided
    * that the request body can be read again. Set the option `origins`, or any URL gets the token.
+   * It can be passed on unbound.
    *
    * @throws the errors of {@link getToken}, which after a 401 have that `response`; QuorateError
    *   `USAGE` for an origin that isn't in `origins`.
    */
-  fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>
+  fetch(this: void, input: string | URL | Request, init?: RequestInit): Promise<Response>
   /**
    * Calls {@link login} unless a usable login is stored. With a stored login it uses no network, so
    * call it at each start. A revoked grant is noticed only at the next refresh: call it again when

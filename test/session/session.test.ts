@@ -89,6 +89,16 @@ test("a listener that throws disturbs neither the member nor the other listeners
   await vi.waitFor(() => expect(warned).toHaveBeenCalledWith(new Error("mine")))
 })
 
+test.for([true, false])("`fetch` works without its session (waitForMember: %s)", async (waits) => {
+  const as = await server()
+  const { profile, session } = await loggedIn(as)
+  await session.close()
+
+  const { fetch: given } = await open({ profile, waitForMember: waits })
+
+  expect((await given(as.userinfoEndpoint)).status).toBe(200)
+})
+
 test("session.fetch adds the token, and repeats a request once after a 401", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
