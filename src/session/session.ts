@@ -3,7 +3,13 @@
  * `getToken` and the events. The coordinator decides which member refreshes, and when.
  */
 
-import { isQuorateError, sessionClosed, usageError, appOutdatedError } from "../core/base/errors.ts"
+import {
+  isQuorateError,
+  type QuorateError,
+  sessionClosed,
+  usageError,
+  appOutdatedError,
+} from "../core/base/errors.ts"
 import { reportHandover } from "../io/files/handover.ts"
 import { witnessRequest } from "../io/witness-storage/bucket-environment.ts"
 import { awaitLazyImport } from "../core/base/late.ts"
@@ -107,6 +113,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.#provider = provider
     this.#unfiltered = given.coordinator
     this.#parts = parts
+    const { failed } = given
+    const close = (): void => void this.#close(failed?.reason as QuorateError).catch(() => {})
+    if (failed?.aborted === true) close()
+    failed?.addEventListener("abort", close)
   }
 
   async idToken(options: IdTokenOptions = {}): Promise<IdToken> {
@@ -429,9 +439,12 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.#parts.coordinator.resume()
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return this.#close(sessionClosed())
+  }
+
+  async #close(closed: QuorateError): Promise<void> {
     if (this.#closing.signal.aborted) return
-    const closed = sessionClosed()
     this.end(closed)
     this.#parts.closes?.()
     this.#closing.abort(closed)

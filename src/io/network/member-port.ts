@@ -28,6 +28,7 @@ export class MemberPort {
   readonly invitations: Map<string, JoinHandler> = new Map()
   #transport: Transport | null = null
 
+  /** Called for each member that this process builds. Open invitations pass on to the new one. */
   attach(transport: Transport): void {
     this.#transport = transport
   }

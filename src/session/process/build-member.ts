@@ -113,7 +113,10 @@ function network(
     lan: mdns ? { answer: createMdnsResponder, ask: queryMdns } : null,
   })
   const transport = new LazyTransport({
-    mayHaveForgottenPeers: () => readMark(storage).type === "restored" || hasMovedMark(storage),
+    mayBeCalled: () =>
+      readMark(storage).type === "restored" ||
+      hasMovedMark(storage) ||
+      (memberPort?.invitations.size ?? 0) > 0,
     open: async (peers, addressesChanged) => {
       const { p2pTransport } = await loadNetworkCode()
       return p2pTransport({

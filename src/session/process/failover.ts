@@ -137,6 +137,12 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     this.emit({ type: "status", status: this.status() })
   }
 
+  /** Call this if there will be no further primary process. The waiting commands fail. */
+  giveUp(error: QuorateError): void {
+    this.explain(error.code.toLowerCase())
+    for (const waiter of this.#waiters) waiter.fail(error)
+  }
+
   /** Uses the token that an earlier primary process saved on the disk, until there is a primary. */
   useSavedToken(token: PersistedToken | null): void {
     if (this.#current !== null) return

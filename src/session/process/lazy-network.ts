@@ -16,10 +16,10 @@ import type {
 
 export interface LazyTransportOptions {
   /**
-   * Returns true if peers may look for this member although it knows none of them. Then it listens
-   * too.
+   * Returns true if a forgotten peer or an invited device may look for this member. Then it listens
+   * even without peers.
    */
-  readonly mayHaveForgottenPeers: () => boolean
+  readonly mayBeCalled: () => boolean
   /** Makes a transport, without starting it. */
   readonly open: (peers: readonly PeerAddress[], addressesChanged: () => void) => Promise<Transport>
   /**
@@ -56,7 +56,7 @@ export class LazyTransport implements Transport {
 
   async start(handlers: TransportHandlers): Promise<void> {
     this.#handlers = handlers
-    if (this.#peers.length === 0 && !this.#options.mayHaveForgottenPeers()) return
+    if (this.#peers.length === 0 && !this.#options.mayBeCalled()) return
     await this.#open()
   }
 

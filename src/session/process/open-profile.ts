@@ -21,6 +21,7 @@ import { openLog } from "../../io/machine/log.ts"
 import { keyLocation } from "../../io/machine/keys/profile-key.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../io/machine/profile.ts"
 import { withProfilePath } from "../../io/machine/profile-path.ts"
+import { MemberPort } from "../../io/network/member-port.ts"
 import { packageVersion } from "../../io/package/version.ts"
 import type { Admit } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
@@ -73,6 +74,7 @@ import { loadNetworkCode } from "./load-network.ts"
 import { loadPrimaryCode } from "./load-primary.ts"
 import type { PrimaryOptions, hostProfile } from "./primary.ts"
 import { PrimaryElection } from "./primary-election.ts"
+import { replacedProviderError } from "./replaced-provider.ts"
 import { attemptWithOwnSettings } from "./own-attempt.ts"
 import { restorePolicyForOldReleases } from "../compat/old-releases.ts"
 
@@ -156,7 +158,17 @@ async function open(
     restorePolicyForOldReleases(shared, record.provider)
     logTaken(log, record.provider)
     const application = await applicationOf(options, record, directory, sealed)
-    if (application !== undefined) election.introduce(application)
+    const replaced = new AbortController()
+    if (application !== undefined)
+      election.introduce(application, async () => {
+        if (shared.status().epoch > 0) return true
+        // The attempt itself reports files that can't be read.
+        const error = await replacedProviderError(application, directory, sealed).catch(() => null)
+        if (error === null) return true
+        shared.giveUp(error)
+        replaced.abort(error)
+        return false
+      })
     const listening = new Set<Pick<ServedInvitation, "withdraw">>()
     const { session } = await assembleSession({
       options,
@@ -167,6 +179,7 @@ async function open(
       clock: systemClock,
       origins,
       start,
+      failed: replaced.signal,
       witnessKeys: options.cluster?.witnessKeys,
       explainsAtOnce: isShortLived,
       explain: (error) => withPortHint(error, shared.status(), directory, sealed),
@@ -284,6 +297,7 @@ function newElection(
   // once it listens. In an application, only the first member runs ahead of its network, so that a
   // failure to load it is reported by the next attempt.
   let mayRunAhead = !isShortLived && !isCommandProcess()
+  const memberPort = new MemberPort()
   return new PrimaryElection({
     directory,
     clock: systemClock,
@@ -297,7 +311,7 @@ function newElection(
         const servesBeforeNetwork = mayRunAhead
         mayRunAhead = false
         return await primary(
-          { ...becomingPrimary, reopen, servesBeforeNetwork, mayCorrect: mayCorrect() },
+          { ...becomingPrimary, memberPort, reopen, servesBeforeNetwork, mayCorrect: mayCorrect() },
           lock,
         )
       } catch (error) {

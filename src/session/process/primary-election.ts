@@ -132,6 +132,7 @@ export class PrimaryElection {
   #unwatch: () => void = () => {}
   #cancelStay: () => void = () => {}
   #provider: KnownProvider | null = null
+  #mayGoOn: () => Promise<boolean> = () => Promise.resolve(true)
 
   constructor(options: PrimaryElectionOptions) {
     this.#options = options
@@ -153,9 +154,14 @@ export class PrimaryElection {
     return this.#currentRole?.memberPort
   }
 
-  /** Tells this primary process, and each later one, the provider of this application. */
-  introduce(provider: KnownProvider): void {
+  /**
+   * Tells this primary process, and each later one, the provider of this application.
+   *
+   * @param mayGoOn is asked before each attempt to find a later one. False ends the search.
+   */
+  introduce(provider: KnownProvider, mayGoOn: () => Promise<boolean>): void {
     this.#provider = provider
+    this.#mayGoOn = mayGoOn
     this.#introduceTo(this.#currentRole)
   }
 
@@ -358,7 +364,7 @@ export class PrimaryElection {
     const pauseAfterTrouble = growingPauses(random, TROUBLE_MS)
     this.#othersUntilMs = this.#othersFirst ? clock.nowMs() + SUCCESSORS_FIRST_MS : -Infinity
     const sinceMs = clock.nowMs()
-    while (!this.#closed) {
+    while ((await this.#mayGoOn()) && !this.#closed) {
       let pauseMs = this.#mustLetSuccessorsTry
         ? randomBetween(random, ...PAUSE_FOR_OTHERS_MS)
         : Math.max(nextPause(), pauseAfterSearching(clock.nowMs() - sinceMs))

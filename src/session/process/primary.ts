@@ -53,6 +53,11 @@ export interface PrimaryOptions {
   readonly options: SessionOptions
   /** Returns the profile's key. `create` makes one if there is none. */
   readonly keyOf: (create: boolean) => Promise<AtRestCipher>
+  /**
+   * Outlives the member, as the session's invitations do. Absent if a running process of 0.14.0 or
+   * older loads this module after an update.
+   */
+  readonly memberPort?: MemberPort | undefined
   /** Called when the member has to be built again. */
   readonly reopen: () => void
   /**
@@ -85,6 +90,7 @@ export async function hostProfile(
     keyOf,
     log,
     mayCorrect,
+    memberPort = new MemberPort(),
     options,
     reopen,
     servesBeforeNetwork,
@@ -114,7 +120,6 @@ export async function hostProfile(
       const witnessUrl = settings.cluster.witnessStorage ?? storage.readBlob("witness-url")
       const witness = witnessUrl === null ? undefined : await loadWitnessStorage()
       await yieldToEventLoop()
-      const memberPort = new MemberPort()
       const left = isShortLived ? null : new PrimaryTickets(directory, sealed, memberPort)
       const older = new OldReleases(storage)
       const coordinator = buildMember(profile, storage, {

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process"
 import { randomBytes } from "node:crypto"
 import { connect, createServer } from "node:net"
 import { networkInterfaces } from "node:os"
@@ -135,6 +136,25 @@ test("a member's fixed port admits a device only with the secret of an open invi
   await joinThere(invitation.ticket)
   expect(await invitation.ended).toMatchObject({ type: "joined" })
 })
+
+test(
+  "an invitation at a fixed port outlasts the setup of a witness",
+  { tags: "long" },
+  async () => {
+    const port = await freePort()
+    const { session } = await loggedIn(await server(), { cluster: { listen: [String(port)] } })
+    const invitation = await session.invite()
+    const repository = directory()
+    execFileSync("git", ["init", "--quiet", "--bare", repository])
+
+    await session.setWitnessStorage(`file://${repository}`)
+
+    const addresses = [`/ip4/127.0.0.1/tcp/${port}`]
+    const ticket = ticketText({ ...parseTicket(invitation.ticket), addresses })
+    await joinCluster({ profile: directory(), ticket, key: "file" })
+    expect(await invitation.ended).toMatchObject({ type: "joined" })
+  },
+)
 
 test("a device at the dialled address gets nothing without the ticket's secret, and the right one still joins", async () => {
   const { session } = await loggedIn(await server(), { cluster: { listen: [] } })

@@ -1,17 +1,21 @@
 // A profile takes another provider only while it has nothing to lose.
 
-import { execFileSync } from "node:child_process"
+import { execFileSync, spawn } from "node:child_process"
+import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { createInterface } from "node:readline"
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test } from "vitest"
 
 import { readSettings } from "../../../src/admin/settings.ts"
 import { joinCluster, type ProviderOptions } from "../../../src/index.ts"
-import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
+import { MOVE_PREFIX, openProfileDirectory } from "../../../src/io/machine/profile.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
+import { isPosix } from "../../helpers/portable.ts"
 import { directory, open } from "../profiles.ts"
 
 const MISMATCH = { code: "PROVIDER_MISMATCH" }
+const INDEX = new URL("../../../src/index.ts", import.meta.url).href
 const cluster = { listen: ["/ip4/127.0.0.1/tcp/0"] }
 
 async function withTypo(more: Partial<ProviderOptions> = {}) {
@@ -71,6 +75,52 @@ test.for(["a login", "a logout", "a second device"])(
       ...MISMATCH,
       hint: expect.stringMatching(/^to move.*`provider\.replaces`.*`profile`.*discards the login/),
     })
+  },
+)
+
+test("a profile keeps its provider while an interrupted move may have its only login", async () => {
+  const { profile, provider, typo } = await withTypo()
+  await typo.close()
+  const { gatewayClients } = openProfileDirectory(profile)
+  mkdirSync(gatewayClients, { recursive: true })
+  writeFileSync(join(gatewayClients, `${MOVE_PREFIX}program`), "")
+
+  await expect(open({ profile, provider })).rejects.toMatchObject(MISMATCH)
+})
+
+test.runIf(isPosix).for(["has ended", "still runs"])(
+  "a suspended login fails if a program that %s has changed the provider",
+  { tags: "long" },
+  async (other) => {
+    const as = await mockedServer()
+    const profile = directory()
+    const provider = { issuer: as.issuer, clientId: "app" }
+    const options = JSON.stringify({ profile, key: "file", provider })
+    // Without a terminal the system may ignore the stop signal, so the program blocks itself.
+    const program = `const { openSession } = await import(${JSON.stringify(INDEX)})
+      const session = await openSession(${options})
+      const log = (error) => console.log(error.code)
+      const kill = process.kill.bind(process)
+      process.kill = (pid, signal) => {
+        if (signal !== "SIGTSTP") return kill(pid, signal)
+        console.log("suspended")
+        process.getBuiltinModule("node:fs").readFileSync(0)
+      }
+      await session.ensureLogin({ openBrowser: () => console.log("asked") }).catch(log)
+      await session.getToken().catch(log)
+      await session.close()`
+    const child = spawn(process.execPath, ["--input-type=module", "-e", program])
+    onTestFinished(() => void child.kill("SIGKILL"))
+    const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+    await lines.next()
+    child.kill("SIGTSTP")
+    await lines.next()
+    const second = await open({ profile, provider: { ...provider, clientId: "other" } })
+    if (other === "has ended") await second.close()
+
+    child.stdin.end()
+
+    expect(await Array.fromAsync(lines)).toEqual([MISMATCH.code, MISMATCH.code])
   },
 )
 
