@@ -61,6 +61,7 @@ export const LATE_PARTS: Readonly<Record<string, string>> = {
   "network-transport": "src/io/network/transport.ts",
   "p2p-transport": "src/io/network/compat/released-transport.ts",
   "serenity-kit-opaque": "node_modules/@serenity-kit/opaque/esm/index.js",
+  // Only 0.14.0 loads this one.
   "session-devices-ports": "src/session/devices/ports.ts",
   "session-fleet-accounts": "packages/fleet/src/accounts.ts",
   "session-fleet-open": "packages/fleet/src/open.ts",

@@ -46,7 +46,7 @@ const NOT_CALLED = [
   /^(?:courier-worker|endpoint-sts|session-process-commit-kept)$/,
   // A process ignores the errors of this one.
   /^session-process-warm-up$/,
-  // This one only adds to the hint of a call that has waited for another device in vain.
+  // In 0.14.0, this one only adds to the hint of a call that has waited for another device in vain.
   /^session-devices-ports$/,
   // These need a keychain, an MCP server, a failed revocation or an interrupted move.
   /^(?:machine-keychain|endpoint-protected-resource|io-oauth-revoke|integrations-.*-mover)$/,

@@ -15,16 +15,15 @@ const REPAIRS: ReadonlySet<string> = new Set<StorageProblem>([
   "device_behind",
 ])
 
-/** Returns `now` if the next token depends on it, and `in-advance` if it is a precaution. */
-export function advisedMeeting(status: AdviceStatus): "now" | "in-advance" | null {
-  if (absentDevices(status).length === 0) return null
+/** True if the next token depends on it, or if it is a precaution. */
+export function advisesMeeting(status: AdviceStatus): boolean {
+  if (absentDevices(status).length === 0) return false
   // A device that has just joined reports `starting` until it has heard from its cluster.
   const cause = status.cause === "starting" ? null : status.cause
   const { precautions, steps } = advise(
     status.quorum === false ? afterWaiting({ ...status, cause }) : status,
   )
-  if (steps.some(({ type }) => STEPS.has(type))) return "now"
-  return precautions.some(needsMeeting) ? "in-advance" : null
+  return steps.some(({ type }) => STEPS.has(type)) || precautions.some(needsMeeting)
 }
 
 function needsMeeting(precaution: Precaution): boolean {

@@ -63,7 +63,6 @@ import { StandbyFiles } from "../standby/files.ts"
 import { tokenFits } from "../tokens/token-match.ts"
 import { ProfileStandbyStore } from "../standby/store.ts"
 import type { ServedInvitation } from "../devices/device-types.ts"
-import { withPortHint } from "../devices/port-hint.ts"
 import type * as InvitePart from "../invite/invite.ts"
 import type { Session } from "../types.ts"
 import { offerSecret } from "./client-secret.ts"
@@ -169,7 +168,6 @@ async function open(
       start,
       witnessKeys: options.cluster?.witnessKeys,
       explainsAtOnce: isShortLived,
-      explain: (error) => withPortHint(error, shared.status(), directory, sealed),
       provider: record.provider,
       application,
       hasDroppedSecret: application && beforeSecretWasDropped(record, application) !== undefined,

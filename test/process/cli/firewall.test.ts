@@ -15,7 +15,7 @@ const hasFirewall =
   spawnSync("unshare", [...MACHINE.split(" "), ...PROBE], { stdio: "ignore" }).status === 0
 
 test.runIf(hasFirewall)(
-  "each step that a firewall blocks names the port, and opening it is enough",
+  "each step of a setup that a firewall blocks names the port, and opening it is enough",
   { tags: "full", timeout: 300_000 },
   () => {
     const folder = directory()
@@ -34,10 +34,13 @@ test.runIf(hasFirewall)(
     const [, pairing, member] =
       /TCP port (\d+) for the invitation, and port (\d+) from then on/.exec(said("invite")) ?? []
     expect(said("shut")).toContain(`firewall must allow incoming TCP port ${pairing}.`)
-    for (const step of ["join", "token", "doctor"])
+    for (const step of ["join", "doctor"])
       expect(said(step)).toContain(
         `may block the connection: allow incoming TCP port ${member} on "`,
       )
+    // Far more often, a call for a token fails because the other device is off.
+    expect(said("token")).toContain("no valid token was available in time")
+    expect(said("token")).not.toContain("TCP port")
     expect(said("status")).not.toContain("firewall")
   },
 )

@@ -1,7 +1,7 @@
 /** Names the ports that a firewall has to allow, where the user is told to connect devices. */
 
 import { firewallHint, type KnownPorts, readKnownPorts } from "#admin/ports"
-import { advisedMeeting } from "#internal/core/status/meeting"
+import { advisesMeeting } from "#internal/core/status/meeting"
 import type { ClusterStatus } from "#api/types"
 
 /** With a storage witness it is normal that the other devices are off, so then there is none. */
@@ -9,7 +9,7 @@ export function firewallAdvice(
   status: ClusterStatus,
   ports: KnownPorts | undefined,
 ): string | null {
-  return ports !== undefined && advisedMeeting(status) !== null ? firewallHint(status, ports) : null
+  return ports !== undefined && advisesMeeting(status) ? firewallHint(status, ports) : null
 }
 
 /** Opens the profile's key only if {@link firewallAdvice} needs the ports. */
@@ -17,7 +17,7 @@ export async function portsFor(
   profile: string,
   status: ClusterStatus,
 ): Promise<KnownPorts | undefined> {
-  return advisedMeeting(status) !== null ? readKnownPorts(profile) : undefined
+  return advisesMeeting(status) ? readKnownPorts(profile) : undefined
 }
 
 export async function readFirewallAdvice(
