@@ -57,9 +57,14 @@ test.each([
     `waiting for "laptop", which hasn't finished its refresh. It may be asleep or offline`,
   ],
   [
-    "the answer to a refresh that was probably lost",
-    { cause: "in_doubt", holder: "desk" },
-    "the response to the last refresh was lost; waiting in case it still arrives",
+    "a resend after a lost response or a 502",
+    { cause: "in_doubt", holder: "desk", inDoubtSince: 1 },
+    "waiting, because it is unknown whether the last refresh succeeded",
+  ],
+  [
+    "a resend after a 503",
+    { cause: "http_503", holder: "desk", inDoubtSince: 1 },
+    "waiting, because it is unknown whether the last refresh succeeded",
   ],
   [
     "a host that does not answer",
@@ -146,4 +151,22 @@ test("a command whose session can't be closed ends after ten seconds, if it wait
 
 test("a restored device doesn't claim to wait for the server, because it has sent nothing", () => {
   expect(toldAfter(60_000, { cause: "restored", holder: "desk" })).toEqual([])
+})
+
+test("a command that ends after a 502 doesn't claim to wait for a response", async () => {
+  const notes: string[] = []
+  const status = { ...WELL, cause: "in_doubt", holder: "desk", inDoubtSince: 1 }
+  const session = {
+    status: () => status as unknown as ClusterStatus,
+    close: () => new Promise<void>((resolve) => setTimeout(resolve, 2_000)),
+  }
+
+  const ended = closeAfterPendingRefresh(session, {
+    json: false,
+    note: (text) => void notes.push(text),
+  })
+  vi.advanceTimersByTime(2_000)
+  await ended
+
+  expect(notes).toEqual(["waiting, because it is unknown whether the last refresh succeeded"])
 })
