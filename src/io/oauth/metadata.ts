@@ -7,7 +7,7 @@
 import type { AuthorizationServer } from "oauth4webapi"
 import { errorCauseChain, errorCodeOrNull, QuorateError } from "../../core/base/errors.ts"
 import { quoteUrl } from "../../core/base/shown-url.ts"
-import { meaningOfCause } from "../../core/oauth/answers/http-status.ts"
+import { isOutage, meaningOfCause } from "../../core/oauth/answers/http-status.ts"
 import { formatsFor } from "../../core/oauth/request-format.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
 import { endpointsOf, findServer } from "../../core/oauth/servers/find.ts"
@@ -85,7 +85,8 @@ export async function discover(
   if (cause instanceof QuorateError) throw cause
   const code = errorCodeFor(cause)
   if (REFUSED.has(meaningOfCause(code))) throw metadataRefused(issuer, code)
-  const hint = code === "EAI_AGAIN" ? "Check the network." : (hintForErrorCode(code) ?? HINT)
+  const usual = isOutage(code) ? "Try again later." : HINT
+  const hint = code === "EAI_AGAIN" ? "Check the network." : (hintForErrorCode(code) ?? usual)
   throw discoveryFailed(issuer, code, withConnectionHint(hint, code))
 }
 
@@ -226,6 +227,7 @@ function discoveryFailed(issuer: string, code: string, hint: string): QuorateErr
   const name = quoteUrl(issuer)
   let message = `no metadata found for ${name} (${code})`
   if (UNREACHED.test(code)) message = `${name} cannot be reached (${code})`
+  if (isOutage(code)) message = `${name} is not available at the moment (${code})`
   if (code === "EAI_AGAIN")
     message = `${name} can't be found: its name could not be resolved (${code})`
   const statusCause = meansNoMetadata(code) ? "no_metadata" : code

@@ -31,12 +31,13 @@ interface Documents {
 async function serving(
   document: (issuer: string) => string,
   has: (path: string) => boolean = () => true,
+  otherStatus = 404,
 ): Promise<Documents> {
   const asked: string[] = []
   const server = createServer((request, response) => {
     asked.push(request.url ?? "")
     const found = has(request.url ?? "")
-    response.writeHead(found ? 200 : 404, { "content-type": "application/json" })
+    response.writeHead(found ? 200 : otherStatus, { "content-type": "application/json" })
     response.end(found ? document(issuer) : "{}")
   })
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
@@ -128,6 +129,26 @@ test("discovery says that a server cannot be reached, not that it has no metadat
   const error = await failure(discover(issuer))
 
   expect(error.message).toBe(`"${issuer}" cannot be reached (ECONNREFUSED)`)
+})
+
+test.each([429, 500, 502, 503])("discovery doesn't blame a %i on the URL", async (status) => {
+  const { issuer } = await serving(plain, () => false, status)
+
+  expect(await failure(discover(issuer))).toMatchObject({
+    code: "DISCOVERY_FAILED",
+    message: `"${issuer}" is not available at the moment (http_${status})`,
+    hint: "Try again later.",
+    statusCause: `http_${status}`,
+  })
+})
+
+test("discovery doesn't take a network's 511 for an outage of the server", async () => {
+  const { issuer } = await serving(plain, () => false, 511)
+
+  const { hint, message } = await failure(discover(issuer))
+
+  expect(message).toBe(`no metadata found for "${issuer}" (http_511)`)
+  expect(hint).toBe("Check whether this network requires you to sign in.")
 })
 
 test("discovery rejects a document of another issuer, and the error names that one", async () => {

@@ -5,6 +5,7 @@
 
 import { QuorateError } from "../../../../src/core/base/errors.ts"
 import { quoteUrl } from "../../../../src/core/base/shown-url.ts"
+import { causeOfStatus, isOutage } from "../../../../src/core/oauth/answers/http-status.ts"
 import { isJsonObject, type JsonObject, parseJson } from "../../../../src/core/oauth/json.ts"
 import { formAsJson, formatHeaders, formatsFor } from "../../../../src/core/oauth/request-format.ts"
 import type { ClientAuthentication, RequestFormat } from "../../../../src/core/oauth/types.ts"
@@ -84,6 +85,7 @@ async function findEndpoint(server: RefreshFileOptions): Promise<Endpoint> {
 async function readMetadata(issuer: string, options: RefreshFileOptions): Promise<JsonObject> {
   if (typeof parseTarget(issuer) === "string") throw noEndpoint(issuer, "INSECURE_URL")
   let cause = "no_metadata"
+  const statuses: string[] = []
   const requests = formatsFor("metadata", formatOf(options)).flatMap((format) => {
     const headers = Object.entries(formatHeaders({ accept: "application/json" }, format))
     return documentAddresses(new URL(issuer)).map((url) => ({ url, headers }))
@@ -93,13 +95,20 @@ async function readMetadata(issuer: string, options: RefreshFileOptions): Promis
     const signal = AbortSignal.timeout(METADATA_MS)
     const answer = await sendRequest({ method: "GET", url, headers, body: null }, fetch, { signal })
     if (answer.status === 0) throw serverUnreachable(answer.error?.code ?? "UNKNOWN")
+    statuses.push(causeOfStatus(answer.status))
     const metadata = parseJson(answer.body)
     if (cause === "no_metadata" && [401, 403].includes(answer.status)) cause = "metadata_refused"
     if (answer.status !== 200 || !isJsonObject(metadata)) continue
     if (isSameIssuer(issuer, String(metadata["issuer"]))) return metadata
     cause = "wrong_issuer"
   }
-  throw noEndpoint(issuer, cause)
+  const outage = statuses.find(isOutage)
+  if (cause !== "no_metadata" || outage === undefined) throw noEndpoint(issuer, cause)
+  const message = `${quoteUrl(issuer)} is not available at the moment (${outage})`
+  throw new QuorateError("DISCOVERY_FAILED", "retryable", message, {
+    hint: "try again later; the login is kept",
+    statusCause: cause,
+  })
 }
 
 /** Makes the error for a request that has not reached the server. */

@@ -386,3 +386,19 @@ test("an unknown `encoding` is ignored, as in every release", async () => {
 
   expect(as.counters()).toMatchObject({ refreshes: 1 })
 })
+
+test("a 502 instead of the metadata isn't blamed on the issuer", async () => {
+  const { file, logIn, options } = await tool()
+  await logIn()
+  const gateway = createServer((_, answer) => answer.writeHead(502).end("Bad Gateway"))
+  await once(gateway.listen(0, "127.0.0.1"), "listening")
+  onTestFinished(() => void gateway.close())
+  const issuer = `http://127.0.0.1:${(gateway.address() as AddressInfo).port}`
+
+  await expect(refreshFile(file, { ...options, issuer })).rejects.toMatchObject({
+    code: "DISCOVERY_FAILED",
+    message: `"${issuer}" is not available at the moment (http_502)`,
+    hint: "try again later; the login is kept",
+    statusCause: "no_metadata",
+  })
+})

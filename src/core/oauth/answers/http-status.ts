@@ -97,3 +97,12 @@ export function meaningOfCause(cause: string): StatusMeaning | null {
   const status = /^http_(\d{3})$/.exec(cause)?.[1]
   return status === undefined ? null : meaningOfStatus(Number(status))
 }
+
+/**
+ * True if the cause is a 5xx or a 429, which say nothing about the address that was asked. A 511
+ * comes from a network that wants a sign-in.
+ */
+export function isOutage(cause: string): boolean {
+  const meaning = meaningOfCause(cause)
+  return meaning === "busy" || (meaning === "server-failed" && cause !== "http_511")
+}
