@@ -66,6 +66,6 @@ function noIdToken(): QuorateError {
   return loginError(
     "NO_ID_TOKEN",
     "the login has no valid ID token",
-    `log in again with \`openid\` in the scope, because some servers send no ID token with a refresh. One that is invalid or longer than ${ID_TOKEN_LENGTH_MAX} characters is dropped: ask the provider to put fewer groups or claims into it`,
+    `log in again with \`openid\` in the scope, because some servers send no ID token with a refresh. One that is encrypted, invalid or longer than ${ID_TOKEN_LENGTH_MAX} characters is dropped: ask the provider to turn off its encryption, or to put fewer groups or claims into it`,
   )
 }

@@ -96,7 +96,7 @@ function providerOf(
     interactions,
     renderError: (ctx, out) => void (ctx.body = out),
     ttl: Object.fromEntries(kinds.split(" ").map((kind) => [kind, 600])),
-    features: { devInteractions: { enabled: false }, deviceFlow },
+    features: { devInteractions: { enabled: false }, deviceFlow, encryption: { enabled: true } },
   })
   let scope = ""
   provider.use(async (ctx, next) => {

@@ -69,7 +69,7 @@ export function hasToken(fields: JsonObject): boolean {
 
 /**
  * Returns the response with the field names of RFC 6749 §5.1, or null if it contains no access
- * token.
+ * token. An encrypted ID token counts as absent, because quorate has no key for it.
  */
 export function normalizeTokenResponse(text: string, nowMs: number): JsonObject | null {
   const { fields } = findFields(text, true)
@@ -83,7 +83,12 @@ export function normalizeTokenResponse(text: string, nowMs: number): JsonObject 
     expires_in: tokens.expiresInSeconds,
     refresh_token_expires_in: tokens.refreshExpiresInSeconds,
     scope: tokens.scope,
-    id_token: idToken,
+    id_token: isEncrypted(idToken) ? null : idToken,
   }
   return Object.fromEntries(Object.entries(form).filter(([, value]) => !isAbsent(value)))
+}
+
+/** An encrypted JWT has five parts, and a signed one has three (RFC 7516 §9). */
+function isEncrypted(token: unknown): boolean {
+  return typeof token === "string" && token.split(".").length === 5
 }

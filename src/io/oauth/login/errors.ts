@@ -8,6 +8,7 @@ import {
   JWT_TIMESTAMP_CHECK,
   OperationProcessingError,
   ResponseBodyError,
+  UnsupportedOperationError,
 } from "oauth4webapi"
 
 import {
@@ -76,6 +77,13 @@ export function stepError(step: FailingStep, error: unknown): QuorateError {
       "Correct the clock and its time zone, then log in again.",
     )
   }
+  if (error instanceof UnsupportedOperationError) {
+    return refusedError(
+      "LOGIN_FAILED",
+      `the response to ${step.name} uses a feature that quorate doesn't support (${word})`,
+      "Check the client's settings at the provider, such as the form of its ID tokens.",
+    )
+  }
   if (error instanceof OperationProcessingError) {
     return refusedError(
       "LOGIN_FAILED",
@@ -130,6 +138,15 @@ export function codeExpiredError({ asked, timeoutHint }: FailingStep): QuorateEr
 
 export function isServerError(error: unknown): error is ServerError {
   return error instanceof ResponseBodyError || error instanceof AuthorizationResponseError
+}
+
+/** True if the error is about a response that has arrived, so that a repetition can't help. */
+export function isAboutResponse(error: unknown): boolean {
+  return (
+    isServerError(error) ||
+    error instanceof OperationProcessingError ||
+    error instanceof UnsupportedOperationError
+  )
 }
 
 /** Returns the server's error code, or the code of the failure. */

@@ -189,7 +189,8 @@ export async function withIdTokenIssuer(
   const issuer = isNamed
     ? expectedIdTokenIssuer(server.issuer, idToken, mayNameTenant)
     : issuerInIdToken(idToken)
-  return { ...server, issuer: issuer ?? server.issuer }
+  // oauth4webapi would take an empty issuer for a mistake of its caller.
+  return { ...server, issuer: issuer || server.issuer }
 }
 
 /** True if the response has an ID token that contains a nonce. */

@@ -5,9 +5,8 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises"
-import { OperationProcessingError } from "oauth4webapi"
 import { type QuorateError, retryableError } from "../../../core/base/errors.ts"
-import { errorCodeOf, isServerError } from "./errors.ts"
+import { errorCodeOf, isAboutResponse, isServerError } from "./errors.ts"
 import { CODE_EXCHANGE_TIMEOUT_MS } from "./login.ts"
 
 /**
@@ -37,8 +36,7 @@ export async function retryUntilResponse<T>(
       return await exchange(AbortSignal.timeout(CODE_EXCHANGE_TIMEOUT_MS))
     } catch (error) {
       if (isRepeated && isUsedCode(error)) throw lostAnswerError()
-      const isRead = isServerError(error) || error instanceof OperationProcessingError
-      if (isRead || performance.now() > endsAtMs) throw error
+      if (isAboutResponse(error) || performance.now() > endsAtMs) throw error
     }
     await sleep(PAUSE_MS)
   }

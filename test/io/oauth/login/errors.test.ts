@@ -134,6 +134,34 @@ test.for([
   },
 )
 
+const jwt = (...parts: readonly object[]): string =>
+  parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")
+
+test.for([
+  ["a critical extension", jwt({ alg: "RS256", crit: ["x"] }, {}, {}), /doesn't support/],
+  ["four parts", jwt({}, {}, {}, {}), /doesn't match/],
+  ["an empty issuer", jwt({ alg: "RS256" }, { iss: "" }, {}), /doesn't match/],
+] as const)(
+  "a response whose ID token has %s is neither repeated nor blamed on the network",
+  async ([, idToken, message]) => {
+    const tokens = { ...TOKENS, id_token: idToken }
+    const { mock, server } = await at(({ path }) => [200, path === "/device" ? CODE : tokens])
+    // Without an issuer in the settings, the ID token may name any.
+    const unnamed = { ...server, server: { ...server.server, issuer: `${mock.issuer}/token` } }
+
+    const errors = [
+      await inBrowser(unnamed, (state) => ({ code: "c", state })),
+      await onDevice(unnamed),
+    ]
+
+    for (const error of errors) {
+      expect(error).toMatchObject({ code: "LOGIN_FAILED", kind: "refused" })
+      expect(error.message).toMatch(message)
+    }
+    expect(mock.tokenRequests()).toHaveLength(2)
+  },
+)
+
 test("a hint advises no flow that the server lacks", async () => {
   const { server } = await at(() => [400, REFUSAL])
   const { authorization_endpoint: _, ...metadata } = server.server
