@@ -33,7 +33,10 @@ export interface FailingStep {
   readonly asked: string
   readonly issuer: string
   readonly endpoint: string | undefined
-  /** True if the request carried something secret, which the server's description could repeat. */
+  /**
+   * True if the request carried something secret apart from its URL, which the server's description
+   * could repeat.
+   */
   readonly hasSecrets: boolean
   /** Says what to change after this OAuth error code. */
   readonly refusal: (word: string) => Advice
@@ -102,7 +105,7 @@ export function stepError(step: FailingStep, error: unknown): QuorateError {
 function refusal(step: FailingStep, error: ServerError): QuorateError {
   const word = errorCodeOf(error)
   // The description goes into the hint, because messages are logged.
-  const said = step.hasSecrets ? null : descriptionOf(error)
+  const said = step.hasSecrets || mayHaveKey(step.endpoint) ? null : descriptionOf(error)
   if (word === "access_denied") {
     const hint = `quorate asked ${step.asked}. If you didn't decline that, ask the provider to allow it for your account.`
     return refusedError("DECLINED", "the login was declined at the server", sentences(said, hint))
@@ -117,6 +120,11 @@ function refusal(step: FailingStep, error: ServerError): QuorateError {
     // not allowed.
     statusCause: word === "unauthorized_client" ? "client_refused" : word,
   })
+}
+
+/** True if the URL has a part that outputs hide, such as a query. */
+export function mayHaveKey(endpoint: string | undefined): boolean {
+  return endpoint !== undefined && shownUrl(endpoint) !== endpoint
 }
 
 const DESCRIPTION_LENGTH_MAX = 200

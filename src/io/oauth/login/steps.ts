@@ -1,7 +1,7 @@
 /** The steps at which a server can reject a login, and the likely causes at each. */
 
 import { kindOfCode } from "../../../core/oauth/servers/refusals.ts"
-import type { FailingStep } from "./errors.ts"
+import { type FailingStep, mayHaveKey } from "./errors.ts"
 import {
   type AskedLogin,
   askedText,
@@ -74,11 +74,13 @@ export function pushStep(at: AskedLogin, parameters: Parameters): FailingStep {
 /** RFC 6749 §4.1.2.1. The response has been checked for the login's `state`. */
 export function authorizationStep(at: AskedLogin, parameters: Parameters): FailingStep {
   const isPushed = at.server.require_pushed_authorization_requests === true
+  const pushHasSecrets =
+    hasCredentials(at) || mayHaveKey(at.server.pushed_authorization_request_endpoint)
   return {
     ...common(at),
     name: "the authorization request",
     endpoint: at.server.authorization_endpoint,
-    hasSecrets: (isPushed && hasCredentials(at)) || hasSecretParameter(parameters),
+    hasSecrets: (isPushed && pushHasSecrets) || hasSecretParameter(parameters),
     refusal: (word) => ({ hint: codeFlowHint(at, word, null) }),
   }
 }

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto"
 
 import { expect, test } from "vitest"
 
+import { registerClient } from "../../../../packages/mcp/src/registration.ts"
 import type { QuorateError } from "../../../../src/core/base/errors.ts"
 import type { RefreshParameters } from "../../../../src/core/oauth/types.ts"
 import { browserLogin } from "../../../../src/io/oauth/login/browser.ts"
@@ -74,6 +75,35 @@ test("the server's description is shown only for a request without secrets, and 
     expect(code).toBe("LOGIN_FAILED")
     expect(stack).not.toContain("canary")
   }
+})
+
+test("the server's description isn't shown if the endpoint has a query, which may be a key", async () => {
+  const { mock, server } = await at(({ path }) =>
+    path.startsWith("/accepts") ? [201, { request_uri: "urn:r", expires_in: 60 }] : [400, REFUSAL],
+  )
+  const having = (field: string, path: string): Server => {
+    const isPushed = field.startsWith("pushed")
+    const more = { [field]: mock.issuer + path, require_pushed_authorization_requests: isPushed }
+    return { ...server, server: { ...server.server, ...more } }
+  }
+  const refused = (one: Server) => inBrowser(one, (state) => ({ ...REFUSAL, state }))
+  const hintsWith = async (query: string) =>
+    [
+      await onDevice(having("device_authorization_endpoint", `/device${query}`)),
+      await refused(having("authorization_endpoint", `/authorize${query}`)),
+      await refused(having("pushed_authorization_request_endpoint", `/push${query}`)),
+      await refused(having("pushed_authorization_request_endpoint", `/accepts${query}`)),
+      await failure(
+        registerClient(
+          having("registration_endpoint", `/register${query}`).server,
+          { name: "app", redirectUris: [], scope: null, isDevice: false },
+          server.request.signal,
+        ),
+      ),
+    ].map(({ hint }) => hint)
+
+  for (const hint of await hintsWith("")) expect(hint).toContain("canary")
+  for (const hint of await hintsWith("?key=canary")) expect(hint).not.toContain("canary")
 })
 
 test("the server's description is one short line of plain text, whose addresses hide their keys", async () => {
