@@ -106,7 +106,8 @@ function refusal(step: FailingStep, error: ServerError): QuorateError {
   const word = errorCodeOf(error)
   // The description goes into the hint, because messages are logged.
   const said = step.hasSecrets || mayHaveKey(step.endpoint) ? null : descriptionOf(error)
-  if (word === "access_denied") {
+  // Entra ID has its own code for this in the device flow.
+  if (word === "access_denied" || word === "authorization_declined") {
     const hint = `quorate asked ${step.asked}. If you didn't decline that, ask the provider to allow it for your account.`
     return refusedError("DECLINED", "the login was declined at the server", sentences(said, hint))
   }

@@ -164,6 +164,15 @@ test.for([
   },
 )
 
+test.for(["access_denied", "authorization_declined"])(
+  "a poll that gets %s means that the user has declined",
+  async (error) => {
+    const { server } = await at(({ path }) => (path === "/device" ? [200, CODE] : [400, { error }]))
+
+    expect(await onDevice(server)).toMatchObject({ code: "DECLINED", problem: undefined })
+  },
+)
+
 const jwt = (...parts: readonly object[]): string =>
   parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")
 
