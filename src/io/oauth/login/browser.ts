@@ -33,7 +33,7 @@ import {
   scopeParameter,
   withIdTokenIssuer,
 } from "./login.ts"
-import { runStep } from "./errors.ts"
+import { otherIssuerError, runStep } from "./errors.ts"
 import { authorizationStep, codeExchangeStep, pushStep } from "./steps.ts"
 import { CODE_EXCHANGE_RETRY_MS, retryUntilResponse } from "./lost-answer.ts"
 import { toUrlSearchParams } from "../token-endpoint.ts"
@@ -97,7 +97,7 @@ export async function browserLogin(
   await onAnswer?.()
   signal.throwIfAborted()
   const checked = await runStep(authorizationStep(at, parameters), signal, async () =>
-    validateAuthResponse(server, client, answerUrl, state),
+    checkRedirect(at, answerUrl, state),
   )
   return runStep(codeExchangeStep(at), signal, () =>
     retryUntilResponse(async (ended) => {
@@ -124,6 +124,13 @@ export async function browserLogin(
       return toLoginResponse(tokens, answer, issuedAtMs)
     }, repeatMs),
   )
+}
+
+function checkRedirect({ client, server }: LoginServer, url: URL, state: string): URLSearchParams {
+  const named = url.searchParams.get("iss")
+  if (named && named !== server.issuer && url.searchParams.get("state") === state)
+    throw otherIssuerError(server.issuer, named)
+  return validateAuthResponse(server, client, url, state)
 }
 
 interface AuthorizationRequest {

@@ -19,7 +19,7 @@ import {
   retryableError,
   withErrorMessage,
 } from "../../../core/base/errors.ts"
-import { shownUrl } from "../../../core/base/shown-url.ts"
+import { quoteUrl, shownUrl } from "../../../core/base/shown-url.ts"
 import { isCauseCode } from "../../../core/oauth/cause.ts"
 import { withConnectionHint } from "../../http/proxy.ts"
 import { errorCodeFor, hintForErrorCode } from "../metadata.ts"
@@ -137,6 +137,22 @@ function descriptionOf({ error_description: given }: ServerError): string | null
   if (words === null) return null
   const text = words.map((word) => (/:\/\/|\?./.test(word) ? shownUrl(word) : word)).join(" ")
   return `The server says ${quote(text.replace(/(?<!\.)\.$/, ""), DESCRIPTION_LENGTH_MAX)}.`
+}
+
+const ISSUER_LENGTH_MAX = 256
+
+/**
+ * The error for a redirect with another `iss` (RFC 9207 §2.4). The user may have mistyped the
+ * issuer, or this may be a mix-up attack. So the hint shows only visible ASCII characters, which
+ * can't imitate others.
+ */
+export function otherIssuerError(expected: string, named: string): QuorateError {
+  const text = shownUrl(named.slice(0, 10 * ISSUER_LENGTH_MAX)).replaceAll(/[^!-~]|`/g, "?")
+  return refusedError(
+    "LOGIN_FAILED",
+    `quorate expected the issuer ${quoteUrl(expected)}, but the redirect names another`,
+    `The redirect names ${quote(text, ISSUER_LENGTH_MAX)}. Only if you recognise that as your provider's issuer, use it, with \`issuer\`. If you don't recognise it, tell the provider, because another server may have responded.`,
+  )
 }
 
 /** The error for a device code that the user didn't enter in time. */

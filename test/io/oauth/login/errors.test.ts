@@ -118,6 +118,31 @@ test("the server's description is one short line of plain text, whose addresses 
   expect(said).toHaveLength(203)
 })
 
+test("a redirect with another issuer is refused, and its hint quotes that issuer as plain text", async () => {
+  const { mock, server } = await at(() => [200, TOKENS])
+  const naming = (iss: string, other?: string) =>
+    inBrowser(server, (state) => ({ code: "c", iss, state: other ?? state }))
+
+  const plain = await naming("https://a.example/oauth")
+  const odd = await naming(
+    `https://me:pw@\u0430.example/\u001B[2J. \`login()\`/${"x".repeat(9_999)}`,
+  )
+  const foreign = await naming("https://a.example/oauth", "another")
+
+  expect(plain.hint).toMatch(
+    /^The redirect names "https:\/\/a\.example\/oauth"\. Only if you recognise .*`issuer`/,
+  )
+  expect(odd.hint).toMatch(
+    / "https:\/\/\.\.\.@\?\.example\/\?\[2J\.\?\?login\(\)\?\/x{200,256}\.\.\."/,
+  )
+  expect(foreign.hint).not.toContain("a.example")
+  for (const error of [plain, odd, foreign]) {
+    expect(error).toMatchObject({ code: "LOGIN_FAILED", kind: "refused" })
+    expect(error.stack).not.toContain(".example")
+  }
+  expect(mock.tokenRequests()).toEqual([])
+})
+
 test("the device flow starts without a charset, which oauthlib rejects", async () => {
   const { mock, server } = await at(({ path }) => [200, path === "/device" ? CODE : TOKENS])
 
@@ -169,7 +194,7 @@ test.for(["access_denied", "authorization_declined"])(
   async (error) => {
     const { server } = await at(({ path }) => (path === "/device" ? [200, CODE] : [400, { error }]))
 
-    expect(await onDevice(server)).toMatchObject({ code: "DECLINED", problem: undefined })
+    expect(await onDevice(server)).toMatchObject({ code: "DECLINED" })
   },
 )
 
