@@ -173,7 +173,7 @@ describe.runIf(process.platform === "linux")("before the first login", () => {
     expect(desk.questions).toHaveLength(3)
   })
 
-  test("a login says so if it can't use port 8400", async () => {
+  test("if port 8400 is in use, each hint of a login advises freeing it", async () => {
     const { issuer } = await registeredServer({
       client: { application_type: "web" },
     })
@@ -182,9 +182,22 @@ describe.runIf(process.platform === "linux")("before the first login", () => {
     await vi.waitFor(() => once(other.listen(8400, "127.0.0.1"), "listening"))
     onTestFinished(() => void other.close())
 
+    // The note that follows after 30 s comes at once.
+    const later = globalThis.setTimeout
+    const sooner = (run: () => void, ms?: number, ...rest: []) => {
+      if (ms !== 30_000 || !String(run).includes("note(")) return later(run, ms, ...rest)
+      run()
+      return later(() => {})
+    }
+    const spy = vi.spyOn(globalThis, "setTimeout").mockImplementation(sooner as typeof later)
+    onTestFinished(() => spy.mockRestore())
+
     const { stderr } = await new Computer().run(["up", ...client(issuer)])
 
-    expect(stderr).toMatch(/^quorate: port 8400 is in use[^]*\nhint: port 8400 is in use/)
+    expect(stderr).toMatch(/^quorate: port 8400 is in use/)
+    for (const start of ["quorate", "hint"])
+      expect(stderr).toMatch(new RegExp(`\n${start}: port 8400 is in use.*1:8400/callback\\. `))
+    expect(stderr).not.toContain("any port")
   })
 })
 

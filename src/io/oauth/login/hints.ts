@@ -83,7 +83,8 @@ export function flowHint(server: AuthorizationServer, flow: LoginFlow): string |
 
 /** For a code that nobody has entered. The server's page may have shown an error. */
 export function deviceTimeoutHint({ scope, server }: AskedLogin): string {
-  const allowed = scope === null ? "may need a scope" : `must allow this client the scope ${scope}`
+  const allowed =
+    scope === null ? "may need a scope" : `must allow this client the scope ${quote(scope)}`
   return sentences(
     `Log in again. If the server's page shows an error, the provider ${allowed}, or the client may lack the grant type "Device code".`,
     flowHint(server, "browser"),
@@ -97,16 +98,18 @@ export function deviceTimeoutHint({ scope, server }: AskedLogin): string {
  * @param scope null for the server's default.
  */
 export function loginPageErrorHint(uri: string, scope: string | null): string {
+  const asked =
+    scope === null ? "may also need a scope" : `must also allow the scope ${quote(scope)}`
+  return `${redirectUriHint(uri)} The provider ${asked}. If the client ID is wrong, correct it with \`clientId\`.`
+}
+
+/** The beginning of {@link loginPageErrorHint}. */
+export function redirectUriHint(uri: string): string {
   const hasAnyPort = uri.startsWith("http:") && !/^http:\/\/[^/]*:\d+(?:[/?]|$)/.test(uri)
-  const redirect = `the redirect URI ${shownUrl(uri)}${hasAnyPort ? " with any port" : ""}`
-  const asked = scope === null ? "and may need a scope" : `and the scope ${scope}`
-  return sentences(
-    `If the server's page shows an error, the provider must allow this client ${redirect}, ${asked}.`,
-    hasAnyPort
-      ? "If it compares the port, register a URI with a fixed one, and pass that with `redirectUri`."
-      : "To use another registered URI, pass it with `redirectUri`.",
-    "If the client ID is wrong, correct it with `clientId`.",
-  )
+  const allow = `If the server's page shows an error, the provider must allow this client the redirect URI ${shownUrl(uri)}`
+  return hasAnyPort
+    ? `${allow} with any port. If it compares the port, register a URI with a fixed one, and pass that with \`redirectUri\`.`
+    : `${allow}. To use another registered URI, pass it with \`redirectUri\`.`
 }
 
 /** A server behind a reverse proxy may publish the addresses that it has on its own network. */

@@ -6,6 +6,7 @@
 
 import { errorCodeOrNull, isQuorateError, withErrorMessage } from "#base/errors"
 import { findServer } from "#oauth/servers/find"
+import { redirectUriHint } from "#internal/io/oauth/login/hints"
 import type { Context } from "../../context.ts"
 import { readProfileSettings } from "../../terminal/reach.ts"
 
@@ -20,24 +21,30 @@ export function defaultRedirectUri(issuer: string | null): string {
 /**
  * Logs in with the redirect address that the user named, or with the default one. If the port of
  * the default address is in use, any free port will do.
+ *
+ * @param logIn also gets a function that adapts a hint about the login page to that fallback.
  */
 export async function withRedirect<T>(
   named: string | undefined,
   context: Context,
-  logIn: (redirectUri: string) => Promise<T>,
+  logIn: (redirectUri: string, adapted: (hint: string) => string) => Promise<T>,
 ): Promise<T> {
   const usual = defaultRedirectUri(await readProfileIssuer(context))
   try {
-    return await logIn(named ?? usual)
+    return await logIn(named ?? usual, (hint) => hint)
   } catch (error) {
     if (named !== undefined || errorCodeOrNull(error) !== "CANNOT_LISTEN") throw error
   }
   context.output.note(PORT_IN_USE)
+  const fallback = withAnyPort(usual)
+  // The user has registered the usual address, and only has to free its port.
+  const adapted = (hint: string): string =>
+    `${PORT_IN_USE}. ${hint.replace(redirectUriHint(fallback), redirectUriHint(usual))}`.trim()
   try {
-    return await logIn(withAnyPort(usual))
+    return await logIn(fallback, adapted)
   } catch (error) {
     if (!isQuorateError(error) || !["LOGIN_FAILED", "TIMEOUT"].includes(error.code)) throw error
-    throw withErrorMessage(error, error.message, `${PORT_IN_USE}. ${error.hint ?? ""}`.trim())
+    throw withErrorMessage(error, error.message, adapted(error.hint ?? ""))
   }
 }
 
