@@ -76,9 +76,8 @@ export function runInteractiveLogin(
     resources,
     refreshParameters,
     async show(url) {
-      progress?.(
-        withPrintableText({ type: "page", url, redirectUri: redirect.uri, scope: server.scope }),
-      )
+      const step = { type: "page", url, redirectUri: redirect.uri, scope: server.scope } as const
+      progress?.(withPrintableText(step, options.redirectUri))
       const opened = openPage(url, open)
       // If the browser does not open, the user can still open the address by hand.
       await (progress === undefined ? opened : opened.catch(() => {}))

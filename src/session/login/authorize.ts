@@ -36,7 +36,12 @@ import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
 import type { LoginOptions } from "../types.ts"
 import { raceWithAbort } from "../keep-alive.ts"
-import { type AnswerQueue, usesLoopbackRedirect, type RedirectInbox } from "./redirect-inbox.ts"
+import {
+  type AnswerQueue,
+  DEFAULT_REDIRECT_URI,
+  usesLoopbackRedirect,
+  type RedirectInbox,
+} from "./redirect-inbox.ts"
 import { runInteractiveLogin, customResultPageRenderer, chooseLoginFlow } from "./ask-person.ts"
 import { LOGIN_TIMEOUT_MS } from "./time-limit.ts"
 import type { KeepAccessToken } from "../handover-types.ts"
@@ -83,15 +88,14 @@ export interface AttemptDependencies {
   readonly keepAccessToken?: KeepAccessToken | undefined
 }
 
-const REDIRECT = "http://127.0.0.1/callback"
-
 /** Makes the plan, then asks the user, all within the login's time limit. */
 export async function authorize(
   options: LoginOptions,
   dependencies: AttemptDependencies,
   makePlan: (ended: AbortSignal) => Promise<LoginPlan>,
 ): Promise<CurrentToken> {
-  const { parameters = {}, redirectUri = REDIRECT, signal, timeoutMs = LOGIN_TIMEOUT_MS } = options
+  const { parameters = {}, signal, timeoutMs = LOGIN_TIMEOUT_MS } = options
+  const { redirectUri = DEFAULT_REDIRECT_URI } = options
   checkParameters(parameters)
   const isLoopback = usesLoopbackRedirect(redirectUri)
   const late = AbortSignal.timeout(Math.min(timeoutMs, TIMER_MS_MAX))

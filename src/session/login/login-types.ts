@@ -4,7 +4,7 @@ import type { TargetOptions } from "../../core/oauth/targets.ts"
 import type { TokenResponse } from "../../core/oauth/types.ts"
 import type { LoginEnd } from "../../core/ports/redirect.ts"
 
-/** A step of an interactive login. `console.log` prints it as a sentence. */
+/** A step of an interactive login. `console.log` prints it as instructions. */
 export type LoginStep =
   /**
    * The browser opens this page. Show the URL as a link too, because the browser may fail to open.

@@ -50,6 +50,8 @@ export class RedirectInbox {
 
 // Decides which redirect URIs are allowed, and which of them lead to a server of this library.
 
+export const DEFAULT_REDIRECT_URI = "http://127.0.0.1/callback"
+
 /**
  * Returns true if a server on the loopback address waits for the response, and false if the
  * application passes the response on with `takeRedirect`.

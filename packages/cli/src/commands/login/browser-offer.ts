@@ -5,9 +5,9 @@
 
 import { isQuorateError, type QuorateError, withErrorMessage } from "#base/errors"
 import { DEVICE_FLOW_REFUSED } from "#internal/io/oauth/login/steps"
+import { isBrowserRemote } from "#internal/session/login/port-forwarding"
 import type { Context } from "../../context.ts"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
-import { isBrowserRemote } from "./steps.ts"
 
 export function isDeviceFlowRefusal(error: unknown): error is QuorateError {
   return isQuorateError(error) && error.problem === DEVICE_FLOW_REFUSED
