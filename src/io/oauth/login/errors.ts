@@ -150,7 +150,7 @@ export function otherIssuerError(expected: string, named: string): QuorateError 
   const text = shownUrl(named.slice(0, 10 * ISSUER_LENGTH_MAX)).replaceAll(/[^!-~]|`/g, "?")
   return refusedError(
     "LOGIN_FAILED",
-    `quorate expected the issuer ${quoteUrl(expected)}, but the redirect names another`,
+    `the issuer in the redirect is not ${quoteUrl(expected)}`,
     `The redirect names ${quote(text, ISSUER_LENGTH_MAX)}. Only if you recognise that as your provider's issuer, use it, with \`issuer\`. If you don't recognise it, tell the provider, because another server may have responded.`,
   )
 }
