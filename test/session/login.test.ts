@@ -168,9 +168,9 @@ test("closing a session ends its pending login at once", async () => {
 })
 
 test.for([
-  ["browser", undefined, "may need a scope"],
+  ["browser", undefined, "may also need a scope"],
   ["device", undefined, "may need a scope"],
-  ["device", "notes", "the scope notes"],
+  ["device", "notes", 'the scope "notes"'],
 ] as const)(
   "a %s login with the scope %s that nobody finishes fails with TIMEOUT, and names the scope",
   async ([way, scope, hint]) => {
