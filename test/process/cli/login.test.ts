@@ -105,7 +105,7 @@ test("`login --browser` fails when another issuer answers, and sends no code", a
   const { code, stdout } = await login.ended
   expect(code).toBe(6)
   expect(objectOf(stdout)).toMatchObject({
-    error: { code: "LOGIN_FAILED", hint: expect.stringMatching(/Check the issuer's address/) },
+    error: { code: "LOGIN_FAILED", hint: expect.stringMatching(/names "https:..evil.example"/) },
   })
 })
 
