@@ -8,6 +8,7 @@ import {
   JWT_TIMESTAMP_CHECK,
   OperationProcessingError,
   ResponseBodyError,
+  UnsupportedOperationError,
 } from "oauth4webapi"
 
 import {
@@ -18,7 +19,7 @@ import {
   retryableError,
   withErrorMessage,
 } from "../../../core/base/errors.ts"
-import { shownUrl } from "../../../core/base/shown-url.ts"
+import { quoteUrl, shownUrl } from "../../../core/base/shown-url.ts"
 import { isCauseCode } from "../../../core/oauth/cause.ts"
 import { withConnectionHint } from "../../http/proxy.ts"
 import { errorCodeFor, hintForErrorCode } from "../metadata.ts"
@@ -32,7 +33,10 @@ export interface FailingStep {
   readonly asked: string
   readonly issuer: string
   readonly endpoint: string | undefined
-  /** True if the request carried something secret, which the server's description could repeat. */
+  /**
+   * True if the request carried something secret apart from its URL, which the server's description
+   * could repeat.
+   */
   readonly hasSecrets: boolean
   /** Says what to change after this OAuth error code. */
   readonly refusal: (word: string) => Advice
@@ -76,6 +80,13 @@ export function stepError(step: FailingStep, error: unknown): QuorateError {
       "Correct the clock and its time zone, then log in again.",
     )
   }
+  if (error instanceof UnsupportedOperationError) {
+    return refusedError(
+      "LOGIN_FAILED",
+      `the response to ${step.name} uses a feature that quorate doesn't support (${word})`,
+      "Check the client's settings at the provider, such as the form of its ID tokens.",
+    )
+  }
   if (error instanceof OperationProcessingError) {
     return refusedError(
       "LOGIN_FAILED",
@@ -94,8 +105,9 @@ export function stepError(step: FailingStep, error: unknown): QuorateError {
 function refusal(step: FailingStep, error: ServerError): QuorateError {
   const word = errorCodeOf(error)
   // The description goes into the hint, because messages are logged.
-  const said = step.hasSecrets ? null : descriptionOf(error)
-  if (word === "access_denied") {
+  const said = step.hasSecrets || mayHaveKey(step.endpoint) ? null : descriptionOf(error)
+  // Entra ID has its own code for this in the device flow.
+  if (word === "access_denied" || word === "authorization_declined") {
     const hint = `quorate asked ${step.asked}. If you didn't decline that, ask the provider to allow it for your account.`
     return refusedError("DECLINED", "the login was declined at the server", sentences(said, hint))
   }
@@ -111,6 +123,11 @@ function refusal(step: FailingStep, error: ServerError): QuorateError {
   })
 }
 
+/** True if the URL has a part that outputs hide, such as a query. */
+export function mayHaveKey(endpoint: string | undefined): boolean {
+  return endpoint !== undefined && shownUrl(endpoint) !== endpoint
+}
+
 const DESCRIPTION_LENGTH_MAX = 200
 
 /** Returns `error_description` as a sentence. Backticks would mark an option in a hint. */
@@ -122,6 +139,22 @@ function descriptionOf({ error_description: given }: ServerError): string | null
   return `The server says ${quote(text.replace(/(?<!\.)\.$/, ""), DESCRIPTION_LENGTH_MAX)}.`
 }
 
+const ISSUER_LENGTH_MAX = 256
+
+/**
+ * The error for a redirect with another `iss` (RFC 9207 §2.4). The user may have mistyped the
+ * issuer, or this may be a mix-up attack. So the hint shows only visible ASCII characters, which
+ * can't imitate others.
+ */
+export function otherIssuerError(expected: string, named: string): QuorateError {
+  const text = shownUrl(named.slice(0, 10 * ISSUER_LENGTH_MAX)).replaceAll(/[^!-~]|`/g, "?")
+  return refusedError(
+    "LOGIN_FAILED",
+    `the issuer in the redirect is not ${quoteUrl(expected)}`,
+    `The redirect names ${quote(text, ISSUER_LENGTH_MAX)}. Only if you recognise that as your provider's issuer, use it, with \`issuer\`. If you don't recognise it, tell the provider, because another server may have responded.`,
+  )
+}
+
 /** The error for a device code that the user didn't enter in time. */
 export function codeExpiredError({ asked, timeoutHint }: FailingStep): QuorateError {
   const message = `the code of the device flow was not used in time. quorate asked ${asked}`
@@ -130,6 +163,15 @@ export function codeExpiredError({ asked, timeoutHint }: FailingStep): QuorateEr
 
 export function isServerError(error: unknown): error is ServerError {
   return error instanceof ResponseBodyError || error instanceof AuthorizationResponseError
+}
+
+/** True if the error is about a response that has arrived, so that a repetition can't help. */
+export function isAboutResponse(error: unknown): boolean {
+  return (
+    isServerError(error) ||
+    error instanceof OperationProcessingError ||
+    error instanceof UnsupportedOperationError
+  )
 }
 
 /** Returns the server's error code, or the code of the failure. */

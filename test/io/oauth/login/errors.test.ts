@@ -4,6 +4,7 @@ import { createHash } from "node:crypto"
 
 import { expect, test } from "vitest"
 
+import { registerClient } from "../../../../packages/mcp/src/registration.ts"
 import type { QuorateError } from "../../../../src/core/base/errors.ts"
 import type { RefreshParameters } from "../../../../src/core/oauth/types.ts"
 import { browserLogin } from "../../../../src/io/oauth/login/browser.ts"
@@ -76,6 +77,35 @@ test("the server's description is shown only for a request without secrets, and 
   }
 })
 
+test("the server's description isn't shown if the endpoint has a query, which may be a key", async () => {
+  const { mock, server } = await at(({ path }) =>
+    path.startsWith("/accepts") ? [201, { request_uri: "urn:r", expires_in: 60 }] : [400, REFUSAL],
+  )
+  const having = (field: string, path: string): Server => {
+    const isPushed = field.startsWith("pushed")
+    const more = { [field]: mock.issuer + path, require_pushed_authorization_requests: isPushed }
+    return { ...server, server: { ...server.server, ...more } }
+  }
+  const refused = (one: Server) => inBrowser(one, (state) => ({ ...REFUSAL, state }))
+  const hintsWith = async (query: string) =>
+    [
+      await onDevice(having("device_authorization_endpoint", `/device${query}`)),
+      await refused(having("authorization_endpoint", `/authorize${query}`)),
+      await refused(having("pushed_authorization_request_endpoint", `/push${query}`)),
+      await refused(having("pushed_authorization_request_endpoint", `/accepts${query}`)),
+      await failure(
+        registerClient(
+          having("registration_endpoint", `/register${query}`).server,
+          { name: "app", redirectUris: [], scope: null, isDevice: false },
+          server.request.signal,
+        ),
+      ),
+    ].map(({ hint }) => hint)
+
+  for (const hint of await hintsWith("")) expect(hint).toContain("canary")
+  for (const hint of await hintsWith("?key=canary")) expect(hint).not.toContain("canary")
+})
+
 test("the server's description is one short line of plain text, whose addresses hide their keys", async () => {
   const description = `\u001B[2Jrun \`login()\`\r\nat https://me:pw@a.example/x?key=k or /x?key=k ${"long ".repeat(999)}`
   const { server } = await at(() => [400, { ...REFUSAL, error_description: description }])
@@ -86,6 +116,31 @@ test("the server's description is one short line of plain text, whose addresses 
     /^\[2Jrun login\(\) at https:\/\/\.\.\.@a\.example\/x\?\.\.\. or \/x\?\.\.\. long/,
   )
   expect(said).toHaveLength(203)
+})
+
+test("a redirect with another issuer is refused, and its hint quotes that issuer as plain text", async () => {
+  const { mock, server } = await at(() => [200, TOKENS])
+  const naming = (iss: string, other?: string) =>
+    inBrowser(server, (state) => ({ code: "c", iss, state: other ?? state }))
+
+  const plain = await naming("https://a.example/oauth")
+  const odd = await naming(
+    `https://me:pw@\u0430.example/\u001B[2J. \`login()\`/${"x".repeat(9_999)}`,
+  )
+  const foreign = await naming("https://a.example/oauth", "another")
+
+  expect(plain.hint).toMatch(
+    /^The redirect names "https:\/\/a\.example\/oauth"\. Only if you recognise .*`issuer`/,
+  )
+  expect(odd.hint).toMatch(
+    / "https:\/\/\.\.\.@\?\.example\/\?\[2J\.\?\?login\(\)\?\/x{200,256}\.\.\."/,
+  )
+  expect(foreign.hint).not.toContain("a.example")
+  for (const error of [plain, odd, foreign]) {
+    expect(error).toMatchObject({ code: "LOGIN_FAILED", kind: "refused" })
+    expect(error.stack).not.toContain(".example")
+  }
+  expect(mock.tokenRequests()).toEqual([])
 })
 
 test("the device flow starts without a charset, which oauthlib rejects", async () => {
@@ -131,6 +186,43 @@ test.for([
 
     expect((await onDevice(server)).problem).toBe(problem)
     expect(mock.asked).toHaveLength(count)
+  },
+)
+
+test.for(["access_denied", "authorization_declined"])(
+  "a poll that gets %s means that the user has declined",
+  async (error) => {
+    const { server } = await at(({ path }) => (path === "/device" ? [200, CODE] : [400, { error }]))
+
+    expect(await onDevice(server)).toMatchObject({ code: "DECLINED" })
+  },
+)
+
+const jwt = (...parts: readonly object[]): string =>
+  parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")
+
+test.for([
+  ["a critical extension", jwt({ alg: "RS256", crit: ["x"] }, {}, {}), /doesn't support/],
+  ["four parts", jwt({}, {}, {}, {}), /doesn't match/],
+  ["an empty issuer", jwt({ alg: "RS256" }, { iss: "" }, {}), /doesn't match/],
+] as const)(
+  "a response whose ID token has %s is neither repeated nor blamed on the network",
+  async ([, idToken, message]) => {
+    const tokens = { ...TOKENS, id_token: idToken }
+    const { mock, server } = await at(({ path }) => [200, path === "/device" ? CODE : tokens])
+    // Without an issuer in the settings, the ID token may name any.
+    const unnamed = { ...server, server: { ...server.server, issuer: `${mock.issuer}/token` } }
+
+    const errors = [
+      await inBrowser(unnamed, (state) => ({ code: "c", state })),
+      await onDevice(unnamed),
+    ]
+
+    for (const error of errors) {
+      expect(error).toMatchObject({ code: "LOGIN_FAILED", kind: "refused" })
+      expect(error.message).toMatch(message)
+    }
+    expect(mock.tokenRequests()).toHaveLength(2)
   },
 )
 
