@@ -1,5 +1,7 @@
 /** The reasons why a device cannot use the storage witness, and their texts for users. */
 
+import { fill } from "./fill.ts"
+
 export type StorageProblem =
   | "not_configured"
   | "pending"
@@ -34,6 +36,14 @@ export type StorageProtocol = "SSH" | "HTTPS" | "S3"
 
 type Fixes = Readonly<Partial<Record<StorageProtocol, string>>>
 type ProtocolFixes = Readonly<Partial<Record<StorageProblem, Fixes>>>
+
+/** Fixes for what only the storage's words show. */
+interface DetailFixes {
+  /** Replaces the fix for a denial. */
+  readonly openKey: string
+  /** Comes before any other fix. */
+  readonly portInPath: string
+}
 
 export type StorageTexts = Readonly<
   Record<StorageProblem, readonly [cause: string, fix: string]> & {
@@ -146,6 +156,12 @@ const PROTOCOL_FIXES_EN: ProtocolFixes = {
   },
 }
 
+const DETAIL_FIXES_EN: DetailFixes = {
+  openKey:
+    "run `chmod 600` on the key's file, because SSH ignores a key that other users can access. On Windows, remove their access in the file's properties",
+  portInPath: "use the form ssh://USER@HOST:{port}/PATH if {port} is the port. Otherwise, ",
+}
+
 export const STORAGE_ZH: StorageTexts = {
   not_configured: ["此设备没有它的 URL", "请为此设备设置与另一台设备相同的 URL"],
   pending: ["它仍在加载或设置中", "请稍候。如果一直如此，请启动另一台设备"],
@@ -228,6 +244,16 @@ const PROTOCOL_FIXES_ZH: ProtocolFixes = {
   },
 }
 
+const DETAIL_FIXES_ZH: DetailFixes = {
+  openKey:
+    "请对密钥文件运行 `chmod 600`，因为 SSH 会忽略其他用户可以访问的密钥。在 Windows 上，请在文件属性中移除他们的访问权限",
+  portInPath: "请使用 ssh://USER@HOST:{port}/PATH 的形式（如果 {port} 是端口）。否则，",
+}
+
+/** ssh has ignored a key, and the host has accepted no other. */
+const OPEN_KEY = /": bad permissions .*(?:Permission denied \(|Too many authentication failures)/
+const PORT_IN_PATH = /git takes (\d{1,5}) in the URL for a folder/
+
 const WARNINGS: Readonly<Record<StorageWarning, readonly [cause: string, fix: string]>> = {
   local_path: [
     "the storage witness is a path, which is safe only if all devices reach the same files, as on a network drive",
@@ -257,6 +283,12 @@ export function detailOver(protocol: StorageProtocol | null, words: string): str
   return protocol === null ? words : `${protocol}: ${words}`
 }
 
+/** Adds a possible port to a storage's words, from where `describeStorageProblem` reads it. */
+export function detailWithPort(words: string | undefined, port: string): string {
+  const note = `git takes ${port} in the URL for a folder`
+  return words === undefined ? note : `${words.replace(/\.$/, "")}; ${note}`
+}
+
 /**
  * @param problem may come from a newer release, through the status.
  * @param detail the storage's words, or a message that has them in parentheses.
@@ -269,11 +301,21 @@ export function describeStorageProblem(
   if (!Object.hasOwn(texts, problem)) return [problem, unknown]
   const [cause, fix] = texts[problem as StorageProblem]
   const protocol = /(?:^|\()(SSH|HTTPS|S3): /.exec(detail)?.[1] as StorageProtocol | undefined
-  return [cause, (protocol && protocolFixes(problem as StorageProblem, fix)[protocol]) ?? fix]
+  const usual = (protocol && protocolFixes(problem as StorageProblem, fix)[protocol]) ?? fix
+  const fixes = inLanguageOf(problem as StorageProblem, fix, DETAIL_FIXES_EN, DETAIL_FIXES_ZH)
+  if (fixes === null) return [cause, usual]
+  const port = PORT_IN_PATH.exec(detail)?.[1]
+  const first = port === undefined ? "" : fill(fixes.portInPath, { port })
+  return [cause, first + (OPEN_KEY.test(detail) ? fixes.openKey : usual)]
+}
+
+/** Returns null for an application's own fix, whose language isn't known. */
+function inLanguageOf<T>(problem: StorageProblem, fix: string, english: T, chinese: T): T | null {
+  if (fix === STORAGE_EN[problem][1]) return english
+  return fix === STORAGE_ZH[problem][1] ? chinese : null
 }
 
 /** Returns what replaces a stock fix if the protocol is known. An application's own fix stays. */
 export function protocolFixes(problem: StorageProblem, fix: string): Fixes {
-  if (fix === STORAGE_EN[problem][1]) return PROTOCOL_FIXES_EN[problem] ?? {}
-  return fix === STORAGE_ZH[problem][1] ? (PROTOCOL_FIXES_ZH[problem] ?? {}) : {}
+  return inLanguageOf(problem, fix, PROTOCOL_FIXES_EN, PROTOCOL_FIXES_ZH)?.[problem] ?? {}
 }

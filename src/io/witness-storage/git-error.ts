@@ -6,7 +6,7 @@ import {
   type StorageProblem,
   type StorageProtocol,
 } from "../../core/ports/witness-storage.ts"
-import { detailOver } from "../../core/status/storage-texts.ts"
+import { detailOver, detailWithPort } from "../../core/status/storage-texts.ts"
 import { RateLimitError } from "./rate-limit.ts"
 import { type GitResult, isGitTimeout } from "./run-git.ts"
 import { isNoise, storageWords } from "./words.ts"
@@ -18,7 +18,12 @@ const SEARCHED = { lines: 100, lineLength: 1_000 }
 const RATE_LIMIT = /(?:error:|HTTP) 429/
 const SSH_DENIAL = /Permission denied \(|Too many authentication failures/
 const SSH_TIMEOUT = /^(?:ssh: connect to host .* timed out|Connection timed out during banner)/m
-const SSH_REFUSAL = /^ssh: connect to host .*: Connection refused/m
+/** OpenSSH for Windows notices a refusal only when it sends its greeting. */
+const SSH_REFUSAL = /^(?:ssh: connect to host|banner exchange:) .*: Connection refused/m
+const OPEN_KEY = /^Load key ".*": bad permissions$/m
+/** git's short form of an SSH address has no port, so this number is a part of the path. */
+const PORT_IN_PATH = /^[^/:]+:([1-9]\d{0,4})(?:[/:]|$)/
+const PORT_MAX = 65_535
 const SSH_BLOCKED = "If this network blocks SSH, use another port or an HTTPS URL"
 const SSH_AGENT = "An SSH agent may be waiting for your approval"
 const CONFLICT = /stale info|but expected|incorrect old value|reference already exists/
@@ -33,6 +38,7 @@ const PROBLEMS: readonly (readonly [RegExp, StorageProblem])[] = [
   [/^(?:xcode-select|xcrun): (?:error|note)/m, "no_git"],
   [/Host key verification failed/, "unknown_host"],
   [/^ssh: (?:connect to host|Could not resolve)/m, "unreachable"],
+  [SSH_REFUSAL, "unreachable"],
   // These also contain words such as "denied", but they are about this machine.
   [
     /cannot (?:run|exec)|^\S*sh: .*(?:not found|Permission denied)$|^fatal: unable to access '[^']*[^/']': Permission denied$|error setting certificate|SSL CA cert/m,
@@ -96,8 +102,13 @@ export function gitError({ stderr, stdout }: GitResult, secrets: readonly string
   if (SSH_TIMEOUT.test(text)) return new StorageError(problem, `${detail}. ${SSH_BLOCKED}`)
   if (problem === "unreachable" && SSH_REFUSAL.test(text))
     return new SshRefusal(detailOver("SSH", detail))
-  const isSshDenial = problem === "denied" && SSH_DENIAL.test(text)
-  return isSshDenial ? new SshDenial(detail) : new StorageError(problem, detail)
+  if (problem !== "denied" || !SSH_DENIAL.test(text)) return new StorageError(problem, detail)
+  if (!OPEN_KEY.test(text)) return new SshDenial(detail)
+  // Further attempts and the host's banner would push the key's name out of the error.
+  const named = [OPEN_KEY, SSH_DENIAL].map(
+    (one) => text.split("\n").find((line) => one.test(line)) ?? "",
+  )
+  return new SshDenial(storageWords(named, secrets))
 }
 
 /** True if a push has failed because the ref has another revision than the expected one. */
@@ -124,6 +135,19 @@ export async function withProtocol(
   if (isGitTimeout(error) && (await protocol()) === "SSH")
     return new StorageError(problem, `${message}. ${SSH_AGENT}. ${SSH_BLOCKED}`)
   return error
+}
+
+/**
+ * Says so if the path in the URL begins with what may be meant as a port. Any failure can follow
+ * from that, because another server may listen on port 22.
+ */
+export function withPortInPath(error: unknown, url: string): unknown {
+  const port = PORT_IN_PATH.exec(url)?.[1]
+  if (!(error instanceof StorageError) || port === undefined || Number(port) > PORT_MAX)
+    return error
+  const detail = detailWithPort(error.detail, port)
+  // The error keeps its class, which decides when the call is repeated.
+  return Object.assign(error, { detail, message: detail })
 }
 
 /** For a command that uses only this machine. */

@@ -10,7 +10,7 @@ import {
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
 import { OWN_LOGIN_REFUSED } from "../machine/storage-check.ts"
-import { gitError, isConflict, localGitError, withProtocol } from "./git-error.ts"
+import { gitError, isConflict, localGitError, withPortInPath, withProtocol } from "./git-error.ts"
 import { GitRemote, protocolOf } from "./git-remote.ts"
 import { isLocalPath } from "./local-path.ts"
 import { type GitResult, runGit } from "./run-git.ts"
@@ -81,7 +81,7 @@ export function gitStorage(
         }),
       )
       return call.catch(async (error: unknown) => {
-        throw await withProtocol(error, protocol)
+        throw withPortInPath(await withProtocol(error, protocol), url)
       })
     })
   }

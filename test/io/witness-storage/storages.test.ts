@@ -127,11 +127,84 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     await expect(read).rejects.toMatchObject({ message: `${protocol}${message}`, problem })
   })
 
-  test.runIf(isPosix)(
-    "a refused SSH connection has its own error, whose fix names limits",
-    async () => {
-      stubSsh("echo 'ssh: connect to host localhost port 22: Connection refused' >&2; exit 255")
-      const read = gitStorage("git@localhost:private.git", "object", never).read()
+  /** Returns the English and the Chinese fix for a read at which ssh prints these lines. */
+  async function fixesAfter(url: string, ...lines: readonly string[]): Promise<readonly string[]> {
+    stubSsh(`cat >&2 <<'END'\n${lines.join("\r\n")}\nEND\nexit 255`)
+    const read = gitStorage(url, "object", never).read()
+    const { detail, problem } = await read.catch((error) => error)
+    return [STORAGE_EN, STORAGE_ZH].map(
+      (texts) => describeStorageProblem(problem, texts, detail)[1],
+    )
+  }
+
+  const REFUSED = "ssh: connect to host localhost port 22: Connection refused"
+  const DENIED = "git@localhost: Permission denied (publickey)."
+  const OPEN_KEY = [
+    "Permissions 0644 for '/keys/id' are too open.",
+    "This private key will be ignored.",
+    'Load key "/keys/id": bad permissions',
+  ]
+
+  test.runIf(isPosix).for([
+    ["git@localhost:2222/me/private.git", REFUSED],
+    ["git@localhost:2222:me/private.git", DENIED],
+    ["localhost:2222/private.git", "Host key verification failed."],
+    ["git@localhost:2222/private.git", "ERROR: Repository not found."],
+    [
+      "git@localhost:2222/private.git",
+      "ssh: connect to host localhost port 22: Operation timed out",
+    ],
+  ] as const)("the fix at %s begins with ssh://, and then is as usual: %s", async ([url, said]) => {
+    const usual = await fixesAfter("git@localhost:me/private.git", said)
+
+    expect(await fixesAfter(url, said)).toEqual([
+      `use the form ssh://USER@HOST:2222/PATH if 2222 is the port. Otherwise, ${usual[0]}`,
+      `请使用 ssh://USER@HOST:2222/PATH 的形式（如果 2222 是端口）。否则，${usual[1]}`,
+    ])
+  })
+
+  test
+    .runIf(isPosix)
+    .for([
+      "ssh://git@localhost:2222/private.git",
+      "git@localhost:2222.git",
+      "git@localhost:65536/private.git",
+      "git@localhost:me/2222/private.git",
+    ])("%s has no port in its path", async (url) => {
+    expect((await fixesAfter(url, REFUSED)).join()).not.toContain("ssh://")
+  })
+
+  test
+    .runIf(isPosix)
+    .for([
+      [[DENIED]],
+      [[...Array<string>(4).fill("Permission denied, please try again."), DENIED]],
+    ] as const)("a key that ssh ignores gets chmod, not write access (%#)", async ([after]) => {
+    const fixes = await fixesAfter("git@localhost:private.git", ...OPEN_KEY, ...after)
+
+    for (const fix of fixes) expect(fix).toContain("chmod 600")
+    expect(fixes[0]).not.toContain("write access")
+  })
+
+  test.runIf(isPosix)("an ignored key isn't blamed if the host has accepted another", async () => {
+    const said = "ERROR: The key you are authenticating with has been marked as read only."
+    const [fix] = await fixesAfter("git@localhost:private.git", ...OPEN_KEY, said)
+
+    expect(fix).toContain("write access")
+  })
+
+  test.runIf(isPosix).for([
+    ["git@localhost:private.git", REFUSED],
+    ["git@localhost:2222/private.git", REFUSED],
+    [
+      "git@localhost:private.git",
+      "banner exchange: Connection to UNKNOWN port -1: Connection refused",
+    ],
+  ] as const)(
+    "a refused SSH connection has its own error, whose fix names limits: %s, %s",
+    async ([url, said]) => {
+      stubSsh(`echo '${said}' >&2; exit 255`)
+      const read = gitStorage(url, "object", never).read()
 
       await expect(read).rejects.toBeInstanceOf(SshRefusal)
       const { detail, problem } = await read.catch((error) => error)
