@@ -91,7 +91,7 @@ class EtcdFleetStore extends Store implements FleetStore {
     super({
       ...named,
       authority: "cacert",
-      mayRetry: (error) => !(error instanceof EtcdRefusal) || TEMPORARY_ERRORS.has(error.grpc),
+      mayRetry: (error) => !(error instanceof EtcdRefusal) || isTemporary(error),
       hintFor(error) {
         if (!(error instanceof EtcdRefusal)) return undefined
         if (error.grpc === EXHAUSTED) return exhaustionHint(error)
@@ -260,6 +260,11 @@ function firstValues(answer: Json): readonly (Buffer | undefined)[] {
     const [first] = (range["kvs"] ?? []) as readonly Json[]
     return first === undefined ? undefined : decodeBase64(first["value"])
   })
+}
+
+/** While its leader moves, etcd drops writes with the code "unknown", which lasting errors have too. */
+function isTemporary({ grpc, message }: EtcdRefusal): boolean {
+  return TEMPORARY_ERRORS.has(grpc) || message.includes("raft proposal dropped")
 }
 
 /** etcd has one code for a full database and for too many requests. Only its text differs. */
