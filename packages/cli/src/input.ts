@@ -32,7 +32,8 @@ export async function readInput(
   source: string,
   signal: AbortSignal,
 ): Promise<string> {
-  return source === "-" ? readStdin(option, signal) : readFile(option, source)
+  if (source === "-") return readStdin(option, signal)
+  return readFile(option, source, false, "specify a file, or - for stdin")
 }
 
 /**
@@ -86,7 +87,13 @@ async function readStdin(
   return decodeText(Buffer.concat(pieces))
 }
 
-export function readFile(option: string, named: string, isSecret = false): string {
+/** @param hint is given if the file can't be read. */
+export function readFile(
+  option: string,
+  named: string,
+  isSecret = false,
+  hint = "specify the path of a file that you can read",
+): string {
   // A shell leaves the tilde in `--import=~/x` as it is.
   const path = named.startsWith("~") ? resolveUserPath(named) : named
   try {
@@ -106,10 +113,7 @@ export function readFile(option: string, named: string, isSecret = false): strin
   } catch (error) {
     if (error instanceof QuorateError) throw error
     const code = errorCodeOrNull(error) ?? "unknown"
-    throw cliUsageError(
-      `${option}: ${path} cannot be read (${code})`,
-      "specify a file, or - for stdin",
-    )
+    throw cliUsageError(`${option}: ${path} cannot be read (${code})`, hint)
   }
 }
 

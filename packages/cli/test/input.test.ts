@@ -3,7 +3,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { readSecret } from "../src/input.ts"
+import { readFile, readInput, readSecret } from "../src/input.ts"
 import { isPosix } from "../../../test/helpers/portable.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
@@ -55,3 +55,14 @@ test.runIf(isPosix)(
     expect(() => read("s3cret\n", 0o644)).toThrow("accessible to other users")
   },
 )
+
+test("only an option that reads stdin advises it for a file that can't be read", async () => {
+  const missing = join(directory(), "missing")
+  const withoutStdin = expect.objectContaining({ hint: expect.not.stringContaining("stdin") })
+
+  expect(() => readSecret("--client-secret-file", missing, "app")).toThrow(withoutStdin)
+  expect(() => readFile("--header-file", missing)).toThrow(withoutStdin)
+  await expect(readInput("--import", missing, new AbortController().signal)).rejects.toMatchObject({
+    hint: "specify a file, or - for stdin",
+  })
+})
