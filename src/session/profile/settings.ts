@@ -294,13 +294,14 @@ export function firstDifferingProviderField(
   wanted: ProfileRecord["provider"],
 ): string | null {
   if (wanted === null || known === null) return null
-  // Compare the secret before `clientAuthentication`, which also differs if only one side has a
-  // secret.
-  if (wanted.clientSecret !== known.clientSecret) return "clientSecret"
   const { replayPolicy } = { ...SETTING_DEFAULTS, ...known.settings }
   const { settings } = inKnownSpelling(wanted, [known])
-  return differingSetting(
+  const setting = differingSetting(
     known.settings,
     wanted.isPolicyOpen === true ? { ...settings, replayPolicy } : settings,
   )
+  // The secret of another client differs anyway. For the same client it comes before
+  // `clientAuthentication`, which also differs if only one side has a secret.
+  if (setting !== null && !isSameClient(known.settings, settings)) return setting
+  return wanted.clientSecret === known.clientSecret ? setting : "clientSecret"
 }

@@ -124,6 +124,27 @@ test("`init` rejects a file with a client secret that others can read", async ()
   expect(one.allOutput()).not.toContain("S3CRET")
 })
 
+test("`init` doesn't call a dropped client secret another one", { tags: "long" }, async () => {
+  const one = await lab()
+  const { clientId, clientSecret } = one.server.clients.post
+  const secret = ["--client-secret-file", one.file("secret", clientSecret ?? "")]
+  const init = async (issuer: string, ...args: readonly string[]): Promise<string> => {
+    const ran = await one.run("init", "--issuer", issuer, "--client-id", clientId, ...args)
+    return ran.stdout + ran.stderr
+  }
+  const { issuer } = one.server
+  await init(`${issuer}/mistyped`, ...secret)
+
+  expect(await init(issuer)).toContain("again, with another --issuer")
+  expect(await init(issuer, ...secret)).toContain("again, with a --client-secret-file")
+  expect(await init(issuer)).toContain("again, without a --client-secret-file")
+
+  const minted = JSON.stringify(await one.server.mint({ clientId }))
+  await init(issuer, ...secret, "--client-authentication", "client_secret_post")
+  await one.runWithInput(minted, "login", "--import", "-")
+  expect(await init(issuer)).toContain("was set up with a --client-secret-file")
+})
+
 test(
   "`init` prints how the client sends its secret, and names options that contradict this",
   { tags: "long" },
