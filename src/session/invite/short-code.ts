@@ -31,7 +31,7 @@ import {
   startInvitationNode,
 } from "../../io/network/invitation-node.ts"
 import { type CodeMessage, parseCodeMessage } from "../../io/wire/pairing.ts"
-import { inviterUnreachableHint } from "./ticket-client.ts"
+import { invitationClosed, inviterUnreachableHint } from "./ticket-client.ts"
 
 const SEED_BYTES = 32
 /**
@@ -145,11 +145,7 @@ export async function fetchTicketForCode(text: string, signal?: AbortSignal): Pr
       `${inviterUnreachableHint([address])} The code can still be used`,
     )
   }
-  if (knocked.type !== "open") {
-    throw badTicket(
-      `no invitation is open at ${address}: the code was used, withdrawn or has expired; or a firewall or another machine rejects the connection`,
-    )
-  }
+  if (knocked.type !== "open") throw invitationClosed("code", [address])
   const { conversation } = knocked
   try {
     const ends = { inviter: conversation.peer, newcomer: conversation.self }

@@ -39,6 +39,9 @@ export interface JoinWithTicketResult {
   readonly admission: Uint8Array
 }
 
+/** Several VPN clients do that by default. Some drop the packets, and others reject them. */
+const NO_VPN = "no VPN blocks the local network"
+
 /**
  * This text names the systems' own settings for a reason. Windows asks only once whether Node.js
  * may accept connections, and remembers a "Cancel" permanently. macOS doesn't let every program
@@ -47,7 +50,7 @@ export interface JoinWithTicketResult {
 export function inviterUnreachableHint(addresses: readonly string[]): string {
   const ports = portsOf(addresses).join(" and ")
   return (
-    "Check that both devices are on the same network, and that their " +
+    `Check that both devices are on the same network, that ${NO_VPN}, and that their ` +
     "firewalls allow quorate (on macOS, see Privacy & Security)." +
     (ports === "" ? "" : ` The inviter's firewall must allow incoming TCP port ${ports}.`)
   )
@@ -150,17 +153,23 @@ function notDialled(listen: string): QuorateError {
   return retryableError(
     "TIMEOUT",
     `the inviter cannot be reached, and hasn't reached this device at TCP port ${port}`,
-    "Check that the invitation is still open, and that this device's firewall " +
-      "allows that port. To choose the address: `invite({ dial })`",
+    "Check that the invitation is still open, that this device's firewall allows that port, " +
+      `and that ${NO_VPN}. To choose the address: \`invite({ dial })\``,
   )
 }
 
 /** A rejected connection doesn't prove that it was the inviter who refused. */
-function whyClosed(addresses: readonly string[]): string {
-  const other = addresses.every(isLoopbackAddress)
-    ? "the inviter is another machine, and listens only on loopback"
-    : "a firewall or another machine rejects the connection"
-  return `the ticket was used, withdrawn or has expired; or ${other}`
+export function invitationClosed(
+  what: "ticket" | "code",
+  addresses: readonly string[],
+): QuorateError {
+  const first = `no invitation is open at ${addresses.join(", ")}: the ${what} was used, withdrawn or has expired`
+  if (addresses.every(isLoopbackAddress))
+    return badTicket(`${first}; or the inviter is another machine, and listens only on loopback`)
+  return badTicket(
+    `${first}; or a firewall, a VPN or another machine rejects the connection`,
+    `Ask for a new ticket: \`invite()\`. If the ${what} is still valid, check that ${NO_VPN}, and try it again`,
+  )
 }
 
 function notOpen(
@@ -169,7 +178,7 @@ function notOpen(
 ): QuorateError {
   switch (why.type) {
     case "closed":
-      return badTicket(`no invitation is open at ${addresses.join(", ")}: ${whyClosed(addresses)}`)
+      return invitationClosed("ticket", addresses)
     case "turned-away":
       return badTicket(
         "the device at that address doesn't know this ticket, or it is no longer valid",
