@@ -3,6 +3,8 @@
  */
 
 import {
+  accessSync,
+  constants,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -17,10 +19,12 @@ import {
 import { dirname, isAbsolute, join, resolve } from "node:path"
 
 import { tryOrNull, errorCodeOrNull, QuorateError } from "../../core/base/errors.ts"
+import { shellWord } from "../../core/base/typed.ts"
 import { removeGroupAccess } from "../files/close-to-group.ts"
 import { warnOnce } from "../http/warn-once.ts"
 import { permissionsHint } from "./disk-modes.ts"
 import { networkFileSystem } from "./file-system.ts"
+import { foreignFolderHint, ownerName } from "./foreign-folder.ts"
 import { homeDirectory, requireHomeDirectory } from "./home.ts"
 import { readOrCreatePipePath, pipeSecret } from "./windows/pipe.ts"
 import { isInside, type SharedFolder, sharedFolder } from "./shared-folder.ts"
@@ -172,8 +176,8 @@ export function openProfileDirectory(path: string): ProfileDirectory {
     stat = statSync(real)
   } catch (error) {
     const code = errorCodeOrNull(error) ?? "unknown"
-    const hint = code === "EACCES" ? OF_ANOTHER_USER : "Choose another directory."
-    throw profileUnusable(path, `cannot be used (${code})`, hint, error)
+    if (code === "EACCES") refuseUnwritableParent(named)
+    throw profileUnusable(path, `cannot be used (${code})`, "Choose another directory.", error)
   }
   refuseDuringStorageCheck(real)
   if (!stat.isDirectory()) throw profileUnusable(path, "is not a directory", "Choose another one.")
@@ -200,6 +204,31 @@ export function openProfileDirectory(path: string): ProfileDirectory {
   }
   warnOfSnapRevision(real)
   return directory
+}
+
+/**
+ * Rejects a missing directory if the owner or the mode of a folder above it keeps this user from
+ * making it. Writes nothing.
+ */
+export function refuseUnwritableParent(path: string): void {
+  const [first] = missingDirectories(path)
+  const uid = process.getuid?.()
+  if (first === undefined || uid === undefined) return
+  const folder = dirname(first)
+  try {
+    accessSync(folder, constants.W_OK | constants.X_OK)
+  } catch (error) {
+    const stat = statSync(folder)
+    if (errorCodeOrNull(error) !== "EACCES" || !stat.isDirectory()) return
+    const [why, hint] =
+      stat.uid === uid
+        ? ["is yours, but not writable", `Run: chmod u+wx ${shellWord(folder)}`]
+        : [
+            `belongs to ${ownerName(stat.uid)}`,
+            foreignFolderHint(folder, profileDirectory(path), uid),
+          ]
+    throw profileUnusable(path, `cannot be used (EACCES): ${folder} ${why}`, hint, error)
+  }
 }
 
 /**
@@ -289,7 +318,10 @@ export function assertPrivateDirectory(
   uid: number | undefined,
 ): void {
   if (uid === undefined) return
-  if (stat.uid !== uid) throw profileUnusable(path, "belongs to another user", OF_ANOTHER_USER)
+  if (stat.uid !== uid) {
+    const hint = foreignFolderHint(path, profileDirectory(path), uid)
+    throw profileUnusable(path, `belongs to another user (${ownerName(stat.uid)})`, hint)
+  }
   if ((stat.mode & 0o077) === 0) return
   // `chmod 700 /etc` would lock out all other users.
   const { keychainFile, keyFile, stateDb } = profileDirectory(path)
@@ -299,9 +331,6 @@ export function assertPrivateDirectory(
     : `Choose a directory that only quorate uses, such as ${join(path, "quorate")}`
   throw profileUnusable(path, "is accessible to other users", hint)
 }
-
-const OF_ANOTHER_USER =
-  "Choose a directory that you own. To share the other login, ask its owner for a secret: `gateway.secret`"
 
 /** Rejects `\\server\share` and `\\?\UNC\server\share`, but not `\\?\C:\`. */
 export function refuseWindowsShare(path: string): void {
