@@ -22,6 +22,7 @@ import {
   textOf,
 } from "./describe.ts"
 import { fill } from "./fill.ts"
+import { withMissingIntermediate } from "./missing-intermediate.ts"
 import { stageBehind, statusBehind } from "./status-behind-error.ts"
 import { type OwnTexts, type PageTexts, type Reason, pageTexts, stageTexts } from "./texts.ts"
 
@@ -163,7 +164,7 @@ export function describePageError(error: unknown, own: OwnTexts = {}): StageDesc
     silent,
     title: texts.titles[titleOfError(known)],
     detail: reason === null || silent ? null : fill(texts.details[reason], values),
-    action: action && fill(action, values),
+    action: withMissingIntermediate(action && fill(action, values), cause),
   }
   return { ...banner, text: textOf(banner, texts), actions: [] }
 }

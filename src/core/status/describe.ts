@@ -17,6 +17,7 @@ import {
 import { devicesForQuorum, isChangingVotes, mayGetVote } from "./alone.ts"
 import { isFull, namesOf, otherDevices } from "./devices.ts"
 import { fill, type Placeholders } from "./fill.ts"
+import { withMissingIntermediate } from "./missing-intermediate.ts"
 import { isBanner, isInTrouble } from "./stage.ts"
 import { describeStorageProblem } from "./storage-texts.ts"
 import {
@@ -245,7 +246,7 @@ function actionOf(status: StageStatus, advice: Advice, texts: PageTexts): string
   if (status.takeoverAdvised === true && !hasSaferStep) return texts.takeover
   if (first?.type === "take-over-unused") return texts.restoredAlone
   const isElsewhere = status.stage === "relogin" && devicesOf(advice, "log-in").length > 0
-  const own = reason && texts.actions[reason]
+  const own = reason && withMissingIntermediate(texts.actions[reason], status.cause)
   const usual = own && failedElsewhere(status) ? texts.onDevice + own : own
   const text = first?.type === "open-holder" ? texts.open : isElsewhere ? texts.elsewhere : usual
   return text === null ? null : fill(text, placeholdersOf(status, advice, texts))

@@ -14,6 +14,7 @@ import { endpointsOf, findServer } from "../../core/oauth/servers/find.ts"
 import type { Endpoints, KnownServer } from "../../core/oauth/servers/known-server.ts"
 import { isSameIssuer, looksLikeEntra } from "./issuer.ts"
 import { endpointsToMetadata, withKnownFacts } from "./known-endpoints.ts"
+import { parseCause } from "../../core/refresh/causes.ts"
 import { describeStage } from "../../core/status/describe.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
 import {
@@ -225,6 +226,8 @@ function metadataRefused(issuer: string, code: string): QuorateError {
 function discoveryFailed(issuer: string, code: string, hint: string): QuorateError {
   const name = quoteUrl(issuer)
   let message = `no metadata found for ${name} (${code})`
+  if (parseCause(code).type === "certificate")
+    message = `${name} cannot be reached securely (${code})`
   if (UNREACHED.test(code)) message = `${name} cannot be reached (${code})`
   if (code === "EAI_AGAIN")
     message = `${name} can't be found: its name could not be resolved (${code})`

@@ -130,6 +130,17 @@ test("discovery says that a server cannot be reached, not that it has no metadat
   expect(error.message).toBe(`"${issuer}" cannot be reached (ECONNREFUSED)`)
 })
 
+test("discovery says that a server isn't trusted, not that it has no metadata", async () => {
+  const server = createTlsServer(selfSigned())
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
+  closers.push(() => new Promise((resolve) => server.close(() => resolve())))
+  const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+
+  const error = await failure(discover(issuer))
+
+  expect(error.message).toBe(`"${issuer}" cannot be reached securely (DEPTH_ZERO_SELF_SIGNED_CERT)`)
+})
+
 test("discovery rejects a document of another issuer, and the error names that one", async () => {
   const { issuer } = await serving(() => plain("http://127.0.0.1:1"))
 
