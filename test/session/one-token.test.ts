@@ -67,7 +67,7 @@ test("an older login with a second scope keeps all its rights at such a server, 
   expect(as.tokenRequests().map((form) => form.get("scope"))).toEqual([null, null])
 })
 
-test("at Hydra, whose JWTs may outlive a refresh, a login gets a token for a second target", async () => {
+test("at Hydra a login may name targets, and a refresh asks for them", async () => {
   const as = await cuttingDown((issuer) => ({
     token_endpoint: `${issuer}/oauth2/token`,
     end_session_endpoint: `${issuer}/oauth2/sessions/logout`,

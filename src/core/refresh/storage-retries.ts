@@ -22,8 +22,7 @@ const RULES: Readonly<Record<RetryReason, RetryRule>> = {
   unchanged: { firstMs: 1_000, growth: 1.5, awaitedMs: 10_000, longestMs: 300_000 },
   // After an outage, this pause, a read and two writes bring a token within 15 s.
   failed: { firstMs: 1_000, growth: 1.5, awaitedMs: 4_000, longestMs: 300_000 },
-  // From the second refusal within `SSH_LIMIT_WINDOW_MS` on. Two devices behind one address then
-  // stay below the limit together.
+  // From the second refusal within `SSH_LIMIT_WINDOW_MS` on.
   ssh_refused: { firstMs: 15_000, growth: 1, awaitedMs: 15_000, longestMs: 15_000 },
   // Each attempt may open a dialog, or count towards a ban by the host.
   denied: { firstMs: 30_000, growth: 10, awaitedMs: 30_000, longestMs: 300_000 },

@@ -204,9 +204,11 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
       token_endpoint: /\/oauth2\/token$/,
     },
     hasOneToken: true,
+    // Each refresh repeats the login's scope and audience, whatever the target asks for.
     allowsTargets: true,
     from: [
       "ory/hydra persistence/sql/persister_oauth2.go: strictRefreshRotation",
+      "ory/hydra fosite/handler/oauth2/flow_refresh.go",
       "ory/docs pull 2368: JWT access tokens",
     ],
     read: "2027-01-03",

@@ -67,8 +67,8 @@ export interface KnownServer {
    */
   readonly hasOneToken?: true
   /**
-   * Set if a login may have several targets in spite of `hasOneToken`. The server can issue JWTs,
-   * and an API that validates them itself doesn't notice their revocation (RFC 7009 section 3).
+   * Set if a login may name several targets in spite of `hasOneToken`, because existing logins do.
+   * It doesn't mean that the server issues a token of its own for each target.
    */
   readonly allowsTargets?: true
   /** The server accepts a refresh only in the last seconds of the access token: this many. */
