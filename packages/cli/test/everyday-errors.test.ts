@@ -226,11 +226,13 @@ test("without a witness, the server responds with 502", async () => {
 
   expect(await textsOn(home, laptop)).toMatchInlineSnapshot(`
     "== getToken
-    TIMEOUT: no valid token was available in time (connecting, in_doubt)
+    TIMEOUT: no valid token was available in time (connecting, in_doubt); this device's last
+    refresh got HTTP 502
     hint: it is unknown whether the last refresh succeeded. The next attempt begins in TIME.
     == quorate token
     waiting, because it is unknown whether the last refresh succeeded
-    no valid token was available in time (connecting, in_doubt)
+    no valid token was available in time (connecting, in_doubt); this device's last refresh
+    got HTTP 502
     hint: it is unknown whether the last refresh succeeded. The next attempt begins in TIME.
     == quorate status
     Login at as.example
@@ -339,11 +341,13 @@ test("with a witness, the server responds with 502", async () => {
 
   expect(await textsOn(home, laptop)).toMatchInlineSnapshot(`
     "== getToken
-    TIMEOUT: no valid token was available in time (connecting, in_doubt)
+    TIMEOUT: no valid token was available in time (connecting, in_doubt); this device's last
+    refresh got HTTP 502
     hint: it is unknown whether the last refresh succeeded. The next attempt begins in TIME.
     == quorate token
     waiting, because it is unknown whether the last refresh succeeded
-    no valid token was available in time (connecting, in_doubt)
+    no valid token was available in time (connecting, in_doubt); this device's last refresh
+    got HTTP 502
     hint: it is unknown whether the last refresh succeeded. The next attempt begins in TIME.
     == quorate status
     Login at as.example

@@ -121,6 +121,18 @@ export function withFirstRefreshHint(
   return withErrorMessage(error, message, `${hint?.replace(/\.?$/, ".") ?? ""} ${grant}`.trim())
 }
 
+/**
+ * The status of a refresh in doubt doesn't say what the server has responded.
+ *
+ * @param lastFailure the cause of this member's last attempt.
+ */
+export function withLastResponse(error: QuorateError, lastFailure: string | null): QuorateError {
+  const status = /^http_(\d{3})$/.exec(lastFailure ?? "")?.[1]
+  if (error.statusCause !== "in_doubt" || status === undefined) return error
+  const message = `${error.message}; this device's last refresh got HTTP ${status}`
+  return withErrorMessage(error, message, error.hint)
+}
+
 /** The refusals whose own hint doesn't name the grant type. */
 const UNEXPLAINED: ReadonlySet<Reason> = new Set([
   "client_refused",
