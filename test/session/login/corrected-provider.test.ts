@@ -120,7 +120,8 @@ test.runIf(isPosix).for(["has ended", "still runs"])(
 
     child.stdin.end()
 
-    expect(await Array.fromAsync(lines)).toEqual([MISMATCH.code, MISMATCH.code])
+    for (const call of ["ensureLogin", "getToken"])
+      expect((await lines.next()).value, call).toBe(MISMATCH.code)
   },
 )
 
