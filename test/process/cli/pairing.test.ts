@@ -240,3 +240,12 @@ test.for(["up", "join"])(
     expect((await one.json("members")).value["members"]).toHaveLength(2)
   },
 )
+
+test("the prompt doesn't wait for a second line of a code", async () => {
+  const one = await lab()
+  const typed = () => "ABCD-EFGH-JKMN-PQR\nST"
+
+  const { stderr } = await one.startHere([typed], "join").ended
+
+  expect(stderr).toContain("the code has 15 letters")
+})

@@ -211,12 +211,12 @@ test("`token --rejected` strips quotation marks, and notes other text around the
 
   const named = await one.run("token", "--rejected", `TOKEN=${access_token}`)
   const quoted = await one.runWithInput(`"${access_token}"\n`, "token", "--rejected", "-")
-  const empty = await one.run("token", "--rejected", '""')
 
   expect(named).toMatchObject({ code: 0, stdout: `${access_token}\n` })
   expect(named.stderr).toContain("Pass only the token")
   expect(named.stderr).not.toContain(access_token)
-  expect(empty).toEqual({ ...quoted, code: 0, stderr: "" })
+  for (const odd of ['""', '"sha256:zz"'])
+    expect(await one.run("token", "--rejected", odd)).toEqual({ ...quoted, code: 0, stderr: "" })
   expect(one.server.counters()).toMatchObject({ refreshes: 1 })
 })
 

@@ -8,7 +8,7 @@ import { watchOrPoll } from "../../src/service/watch-or-poll.ts"
 
 vi.mock("node:fs", async (original) => {
   const fs = await original<{ watch: typeof watch }>()
-  return { ...fs, watch: vi.fn(fs.watch) }
+  return { ...fs, watch: vi.fn<typeof watch>(fs.watch) }
 })
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] }))
@@ -27,7 +27,7 @@ test("a watch that works needs no timer", async () => {
 })
 
 test.for(["at its start", "later"])("a watch that fails %s gives way to polling", (when) => {
-  const check = vi.fn()
+  const check = vi.fn<() => void>()
   const stop = watchOrPoll(join(directory(), when === "later" ? "." : "absent"), check)
   if (when === "later") vi.mocked(watch).mock.results.at(-1)?.value.emit("error", new Error("gone"))
 

@@ -18,10 +18,14 @@ export async function rejectedOf(
   const input = value === "-" ? await readInput("--rejected", "-", signal) : value
   const text = input.trim().replace(SCHEME, "")
   if (text === "") throw cliUsageError("--rejected must not be empty")
-  if (text.startsWith("sha256:") && !/^sha256:[0-9A-Fa-f]{64}$/.test(text)) {
+  if (isBadDigest(text))
     throw cliUsageError("--rejected: after sha256: there must be 64 hexadecimal digits")
-  }
-  return QUOTED.exec(text)?.[1]?.replace(SCHEME, "") || text
+  const inner = QUOTED.exec(text)?.[1]?.replace(SCHEME, "") ?? ""
+  return inner === "" || isBadDigest(inner) ? text : inner
+}
+
+function isBadDigest(text: string): boolean {
+  return text.startsWith("sha256:") && !/^sha256:[0-9A-Fa-f]{64}$/.test(text)
 }
 
 /** Any text can be a token, so JSON or `NAME=token` is taken for an older one, and not refused. */
@@ -30,7 +34,7 @@ export function noteIfTokenIsInside(
   rejected: string | undefined,
   accessToken: string,
 ): void {
-  if (rejected !== accessToken && rejected?.includes(accessToken) === true)
+  if (accessToken !== "" && rejected !== accessToken && rejected?.includes(accessToken) === true)
     output.note(
       "--rejected has other text around this token, so it wasn't refreshed. Pass only the token",
     )
