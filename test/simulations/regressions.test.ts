@@ -465,3 +465,24 @@ test("a late admission doesn't replace a device that has joined through another 
   expect(cluster.status(0).members.map(({ id }) => id)).toContain(device.id)
   expect(await second).toMatchObject({ code: "DECLINED" })
 })
+
+// The holder's hedge races the takeover, whether or not its own user has asked for one before.
+test.for(["a demand", "a needless takeover"])(
+  "the hedge of a refresh that %s began is no takeover's request",
+  async (cause) => {
+    const cluster = await Scenario.loggedIn({ policy: { type: "idempotent" } })
+    const { world } = cluster
+    world.setRoute({ requestLost: 1 })
+    if (cause === "a demand") cluster.demand(2, true)
+    else await cluster.takeOver(2)
+    await cluster.runFor(2_000)
+    world.setRoute({ requestLost: 0 })
+
+    await cluster.takeOver(0)
+    await cluster.until("all have the next pair", () => cluster.all("1.2"))
+    await cluster.runFor(30_000)
+
+    expect(world.server.counts.posts).toBe(2)
+    await cluster.refresh(1)
+  },
+)
