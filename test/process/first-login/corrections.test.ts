@@ -173,14 +173,28 @@ describe.runIf(process.platform === "linux")("before the first login", () => {
     expect(desk.questions).toHaveLength(3)
   })
 
-  test("if port 8400 is in use, each hint of a login advises freeing it", async () => {
-    const { issuer } = await registeredServer({
-      client: { application_type: "web" },
-    })
+  async function occupyPort() {
     const other = createServer()
     // The login of another test file may have the port for a moment.
     await vi.waitFor(() => once(other.listen(8400, "127.0.0.1"), "listening"))
     onTestFinished(() => void other.close())
+  }
+
+  test("once the redirect has arrived, a busy port 8400 isn't a cause", async () => {
+    const { issuer } = await registeredServer(CONFIDENTIAL)
+    await occupyPort()
+
+    const { stderr } = await new Computer().run(["up", ...client(issuer)])
+
+    expect(stderr).toMatch(/^quorate: port 8400 is in use[^]*invalid_client/)
+    expect(stderr).not.toContain("hint: port 8400")
+  })
+
+  test("if port 8400 is in use, each hint of a login advises freeing it", async () => {
+    const { issuer } = await registeredServer({
+      client: { application_type: "web" },
+    })
+    await occupyPort()
 
     // The note that follows after 30 s comes at once.
     const later = globalThis.setTimeout

@@ -23,11 +23,13 @@ export function defaultRedirectUri(issuer: string | null): string {
  * the default address is in use, any free port will do.
  *
  * @param logIn also gets a function that adapts a hint about the login page to that fallback.
+ * @param hasArrived returns true once the redirect has arrived, which rules its port out as a cause.
  */
 export async function withRedirect<T>(
   named: string | undefined,
   context: Context,
   logIn: (redirectUri: string, adapted: (hint: string) => string) => Promise<T>,
+  hasArrived: () => boolean,
 ): Promise<T> {
   const usual = defaultRedirectUri(await readProfileIssuer(context))
   try {
@@ -44,6 +46,7 @@ export async function withRedirect<T>(
     return await logIn(fallback, adapted)
   } catch (error) {
     if (!isQuorateError(error) || !["LOGIN_FAILED", "TIMEOUT"].includes(error.code)) throw error
+    if (hasArrived()) throw error
     throw withErrorMessage(error, error.message, adapted(error.hint ?? ""))
   }
 }
