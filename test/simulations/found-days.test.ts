@@ -9,6 +9,8 @@ import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 
 const DAYS: Readonly<Record<string, string>> = {
+  "a token that is encrypted again after a removal is still the one that callers get":
+    "seed 141000914, three computers, no storage, fast storage, undeclared policy, clocks count sleep, revokes previous, m0 needs a token, m0 has its token rejected, m1 forces a refresh, m2 is updated with another server, m1 loses power with a new token, m0 is killed during a refresh, the storage fails, m1 logs in, m2 comes home, the storage fails, the storage fails, m0 ensures a login, m1 loses power with a new token, the storage is back, half an hour passes, m0 shuts down, m0 leaves, m1 needs a token",
   "a request for the standby login has its button, also in the stage ready":
     "seed 592489898, three computers, no storage, fast storage, clocks count sleep, revokes previous, revokes families, the provider ends the grant, two hours pass, the storage fails, m2 logs in, m0 is updated with a scope, the storage is back, m0 has its token rejected, the storage fails, m1 meets an empty response, m1 goes away, the storage is back, five minutes pass, five minutes pass, m2 needs a token, m1 keeps a token file",
   "a sleep that the clocks count is no part of the wait":

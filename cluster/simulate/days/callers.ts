@@ -76,9 +76,12 @@ export async function call(
     (banner.isSilent && !isShownFirst && (code === "grant-scope") !== (missing !== undefined))
   )
     day.report(progress(`rule 7: ${name} is wrong about the scope that its login lacks`))
+  // After a removal, the same tokens may have become the next generation, with new keys.
+  const isReencrypted =
+    status.generation > result.generation && status.generation === device.status().generation
   const isShown =
     announced === accessToken &&
-    status.generation === result.generation &&
+    (status.generation === result.generation || isReencrypted) &&
     Math.abs((status.expiresAt ?? 0) - expiresAt) < 2 * MOMENT_MS
   if (!isShown)
     day.report(progress(`rule 7: the events of ${name} don't show the token that callers get`))
