@@ -56,6 +56,7 @@ const NOT_CALLED = [
 const REMOVED_EXPORTS = new Set([
   "INVITER_UNREACHABLE_HINT",
   "browserOpener",
+  "rejectedOf",
   "stepText",
   "trustFor",
 ])

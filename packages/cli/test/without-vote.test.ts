@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from "vitest"
 
+import { directory } from "../../../test/session/profiles.ts"
 import { QuorateError } from "#base/errors"
 import type { ClusterStatus, Session } from "#api/types"
 import { STORAGE_WITNESS_KEY } from "../../../src/core/refresh/state/member-id.ts"
@@ -61,7 +62,8 @@ test("the table of devices marks the one without a vote", () => {
 
 test("the setup says what a vote needs, what No means, and what it waits for", async () => {
   const note = vi.fn<(text: string) => void>()
-  const context = { output: { note }, signal: new AbortController().signal } as unknown as Context
+  const { signal } = new AbortController()
+  const context = { output: { note }, profile: directory(), signal } as unknown as Context
   const pending = new QuorateError("NO_QUORUM", "retryable", "saved", { problem: "vote_pending" })
   const setWitnessStorage = async (): Promise<void> => {
     await expect
