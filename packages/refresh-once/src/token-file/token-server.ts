@@ -102,13 +102,7 @@ async function readMetadata(issuer: string, options: RefreshFileOptions): Promis
     if (isSameIssuer(issuer, String(metadata["issuer"]))) return metadata
     cause = "wrong_issuer"
   }
-  const outage = statuses.find(isOutage)
-  if (cause !== "no_metadata" || outage === undefined) throw noEndpoint(issuer, cause)
-  const message = `${quoteUrl(issuer)} is not available at the moment (${outage})`
-  throw new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-    hint: "try again later; the login is kept",
-    statusCause: cause,
-  })
+  throw noEndpoint(issuer, cause, cause === "no_metadata" ? statuses.find(isOutage) : undefined)
 }
 
 /** Makes the error for a request that has not reached the server. */
@@ -120,10 +114,16 @@ export function serverUnreachable(cause: string): QuorateError {
   })
 }
 
-function noEndpoint(issuer: string, cause: string): QuorateError {
-  const message = `the metadata of ${quoteUrl(issuer)} cannot be used (${cause})`
+/** @param outage the server's status, if that says nothing about the issuer's URL. */
+function noEndpoint(issuer: string, cause: string, outage?: string): QuorateError {
+  const name = quoteUrl(issuer)
+  const message = outage
+    ? `${name} is not available at the moment (${outage})`
+    : `the metadata of ${name} cannot be used (${cause})`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-    hint: "check `issuer` and `headers`, or give `tokenEndpoint`",
+    hint: outage
+      ? "try again later; the login is kept"
+      : "check `issuer` and `headers`, or give `tokenEndpoint`",
     statusCause: cause,
   })
 }
