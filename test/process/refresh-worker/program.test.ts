@@ -98,6 +98,16 @@ async function startWarmRefreshWorker(
   return started
 }
 
+/**
+ * Returns a function that lists the refresh workers which this process has started since. A process
+ * ID doesn't show which one is the newest, because IDs wrap around.
+ */
+function watchNewWorkers(): () => readonly number[] {
+  const all = (): readonly number[] => refreshWorkersOf(process.pid).map(({ pid }) => pid)
+  const before = all()
+  return () => all().filter((pid) => !before.includes(pid))
+}
+
 const orderTo = ({ url }: Endpoint, agoMs = 0): WorkerSendJob => ({
   key: KEY,
   request: { url, headers: [], body: "secret" },
@@ -182,18 +192,20 @@ test(
 
 test("a refresh worker that was started ahead of its primary process is taken over by the primary process, once", async () => {
   const at = newProfile()
-  const before = refreshWorkersOf(process.pid).map(({ pid }) => pid)
+  const workers = watchNewWorkers()
   startRefreshWorkerAhead()
   startRefreshWorkerAhead()
-  const started = refreshWorkersOf(process.pid).filter(({ pid }) => !before.includes(pid))
+  // On Linux, a process may still have an empty command line when `spawn` returns.
+  await expect.poll(workers).not.toEqual([])
+  const started = workers()
 
   await startWarmRefreshWorker(at)
-  const taken = refreshWorkersOf(process.pid).filter(({ pid }) => !before.includes(pid))
+  const taken = workers()
   await startWarmRefreshWorker(at)
 
   expect(started).toHaveLength(1)
-  expect(taken.map(({ pid }) => pid)).toEqual(started.map(({ pid }) => pid))
-  expect(refreshWorkersOf(process.pid)).toHaveLength(before.length + 2)
+  expect(taken).toEqual(started)
+  expect(workers()).toHaveLength(2)
 })
 
 // This happened with a refresh worker whose journal had failed once. It kept running, because it
@@ -203,15 +215,14 @@ test("a refresh worker that could not send is replaced by another process", asyn
   const primary = courier(at, PROGRAM)
   const { key, request } = orderTo(server)
   expect(await primary.send(key, request)).toMatchObject({ type: "answered" })
-  const [first] = refreshWorkersOf(process.pid).slice(-1)
+  const laterWorkers = watchNewWorkers()
 
   const again = await primary.send(key, request)
   expect(again).toEqual({ type: "unsent", cause: "CLAIM_REFUSED" })
   const next = await primary.send({ ...key, lock: 11 }, request)
   expect(next).toMatchObject({ type: "answered" })
 
-  const [second] = refreshWorkersOf(process.pid).slice(-1)
-  expect(second?.pid).not.toBe(first?.pid)
+  expect(laterWorkers()).toHaveLength(1)
   expect(server.posts).toBe(2)
 })
 
@@ -229,14 +240,15 @@ test("a refresh worker rejects an order that is older than 5 s", async () => {
 
 test("a refresh worker rejects the order of a primary process that has ended", async () => {
   const [at, server] = [newProfile(), await tokenEndpoint()]
+  const workers = watchNewWorkers()
   const started = await startWarmRefreshWorker(at)
-  const [refreshWorkerProcess] = refreshWorkersOf(process.pid).slice(-1)
-  process.kill(refreshWorkerProcess!.pid, "SIGSTOP")
+  const [pid] = workers()
+  process.kill(pid!, "SIGSTOP")
   void started.send(orderTo(server))
   started.leave()
   await sleep(50)
 
-  process.kill(refreshWorkerProcess!.pid, "SIGCONT")
+  process.kill(pid!, "SIGCONT")
   await started.exited
 
   expect(courier(at, null).sends(KEY)).toBe(0)
