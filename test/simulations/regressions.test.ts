@@ -486,3 +486,27 @@ test.for(["a demand", "a needless takeover"])(
     await cluster.refresh(1)
   },
 )
+
+// The product breaks invariant 12 here: its refresh worker doesn't learn of the newer pair.
+test("the hedge of a takeover that has replaced a lock is reported, and the login survives", async () => {
+  const cluster = await Scenario.loggedIn({ policy: { type: "idempotent" } })
+  const { world } = cluster
+  world.setRoute({ requestLost: 1 })
+  cluster.demand(1, true)
+  await cluster.runFor(2_000)
+  await cluster.takeOver(2)
+  await cluster.runFor(2_000)
+  world.setRoute({ requestLost: 0 })
+  await cluster.takeOver(0)
+  await cluster.until("all have the next pair", () => cluster.all("1.2"))
+
+  await expect(cluster.runFor(30_000)).rejects.toThrow(
+    "invariant 12: m2 sends 1.1 although it has read 1.2 in a log",
+  )
+
+  // Otherwise the check at the end would fail this test.
+  Object.assign(cluster.violations, { length: 0 })
+  await cluster.runFor(30_000)
+  await cluster.refresh(1)
+  cluster.mustHaveLogin()
+})
