@@ -57,6 +57,19 @@ async function withSoleVoter(): Promise<Apart> {
   return apart
 }
 
+test("a storage witness that is removed as soon as it shows doesn't come back", async () => {
+  const apart = await withSoleVoter()
+  const { desk, home } = apart
+  await apart.on(desk)
+  const isConnected = (): boolean => desk.status().members.some((one) => one.connected && !one.self)
+  await home.until("the witness is loaded", isConnected)
+
+  await apart.run(desk, "remove", { member: apart.witnessOf(desk), holderIsGone: false })
+  await home.runFor(HOUR_MS)
+
+  expect(apart.witnessOf(desk)).toBe("none")
+})
+
 test("the only voting device can't leave while only the storage witness is connected", async () => {
   const apart = await withSoleVoter()
   const { desk, home, laptop } = apart

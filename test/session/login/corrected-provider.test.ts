@@ -10,8 +10,6 @@ import { expect, onTestFinished, test } from "vitest"
 import { readSettings } from "../../../src/admin/settings.ts"
 import { joinCluster, type ProviderOptions } from "../../../src/index.ts"
 import { MOVE_PREFIX, openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { sqliteView } from "../../../src/io/storage/sqlite.ts"
-import { readNote } from "../../../src/member/storage-witness/note.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
 import { isPosix } from "../../helpers/portable.ts"
 import { directory, open } from "../profiles.ts"
@@ -132,9 +130,6 @@ test.for(["stays", "was removed"])("a storage witness that %s", { tags: "long" }
   const repository = join(directory(), "quorate.git")
   execFileSync("git", ["init", "--quiet", "--bare", repository])
   await typo.setWitnessStorage(`file://${repository}`)
-  // The call can return one timer before the setup is recorded. A removal in that gap is undone.
-  const saved = sqliteView(openProfileDirectory(profile).stateDb)
-  await expect.poll(() => readNote(saved).mayAdd).toBe(false)
   const witness = typo.status().members.find(({ name }) => name === "storage")
   if (fate === "was removed") await typo.removeMember(witness?.id ?? "")
   await typo.close()
