@@ -107,15 +107,16 @@ export interface RefreshWorker {
     received?: (exchange: Exchange) => void,
   ): Promise<SendResult>
   /**
-   * The login was logged out or replaced while its request is in flight, so the refresh worker
-   * sends nothing more for it. A worker of this run is told even if the journal fails.
+   * Withdraws the order in progress, because its login has ended or another member has refreshed
+   * its token. The refresh worker sends nothing more for it. A worker of this run is told even if
+   * the journal fails.
    *
    * @throws QuorateError kind `store`.
    */
   fence?(key: AttemptKey): void
   /**
-   * This token of the log is about to be sent. Aborts the open request of a login that it has
-   * replaced, whose response would be discarded. Doesn't reach a worker of an earlier run.
+   * This token of the log is about to be sent. Aborts the open requests of a replaced login or of a
+   * withdrawn order, whose responses would be discarded. Doesn't reach a worker of an earlier run.
    */
   abortReplaced?(current: TokenKey): void
   /**

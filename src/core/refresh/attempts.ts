@@ -58,11 +58,12 @@ export const attemptKey = (pair: TokenPair, lock: number, attempt: number): Atte
 })
 
 /**
- * True if no response to the request can belong to the current login. A new login may have the same
- * refresh token, and a request without the lock may be for one of its successors.
+ * True if the log has no use for a response to the request. A new login may have the same refresh
+ * token, and a request without the lock may be for one of its successors.
+ *
+ * @param isWithdrawn see `RefreshWorker.fence`.
  */
-export function isOfReplacedLogin(request: AttemptKey, current: TokenKey): boolean {
-  return (
-    request.epoch < current.epoch && request.parent !== current.parent && request.lock !== NO_LOCK
-  )
+export function isObsolete(request: AttemptKey, current: TokenKey, isWithdrawn: boolean): boolean {
+  const isReplaced = isWithdrawn || request.epoch < current.epoch
+  return isReplaced && request.parent !== current.parent && request.lock !== NO_LOCK
 }

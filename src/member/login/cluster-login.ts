@@ -119,7 +119,8 @@ export class ClusterLogin {
 
   written(entry: Entry, read: SignedEntry | null): void {
     this.loginRunner.targets.entryWritten(entry, read)
-    this.loginRunner.sender.entryWritten(entry.index, read?.entry)
+    const { views } = this.#options.replicatedLog.parts
+    this.loginRunner.withdrawal.entryWritten(entry.index, read?.entry, () => views.writtenState)
   }
 
   applied(applied: AppliedEntry, ours: boolean): void {

@@ -13,7 +13,7 @@ import { existsSync, writeFileSync } from "node:fs"
 import { errorCodeOrNull, tryOrNull } from "../../core/base/errors.ts"
 import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
-import { isOfReplacedLogin } from "../../core/refresh/attempts.ts"
+import { isObsolete } from "../../core/refresh/attempts.ts"
 import type { AttemptKey, TokenKey } from "../../core/refresh/types.ts"
 import type {
   RefreshWorker,
@@ -182,7 +182,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   }
 
   override abortReplaced(current: TokenKey): void {
-    if (this.#sending === null || !isOfReplacedLogin(this.#sending, current)) return
+    if (this.#sending === null || !isObsolete(this.#sending, current, this.#isWithdrawn)) return
     this.#newestProcess?.abortRequests()
     super.abortReplaced(current)
   }

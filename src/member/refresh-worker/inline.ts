@@ -12,7 +12,7 @@
 import { InvariantError } from "../../core/base/assert.ts"
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { Exchange } from "../../core/oauth/types.ts"
-import { isOfReplacedLogin } from "../../core/refresh/attempts.ts"
+import { isObsolete } from "../../core/refresh/attempts.ts"
 import type { AttemptKey, Lineage, TokenKey, LockKey } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type {
@@ -135,7 +135,8 @@ export class InlineRefreshWorker implements RefreshWorker {
   }
 
   abortReplaced(current: TokenKey): void {
-    if (this.#sending !== null && isOfReplacedLogin(this.#sending, current)) this.#aborter.abort()
+    if (this.#sending !== null && isObsolete(this.#sending, current, this.#isWithdrawn))
+      this.#aborter.abort()
   }
 
   latest(refreshLock: LockKey): number {

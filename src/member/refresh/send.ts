@@ -15,13 +15,7 @@ import { UNUSED_LOCK_CAUSE } from "../../core/refresh/planner/retry-times.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { disputing, SENT_BEFORE_CAUSE } from "../../core/refresh/send-count.ts"
 import { isFullMember } from "../../core/refresh/state/members.ts"
-import type {
-  AttemptKey,
-  LogEntry,
-  TokenPair,
-  RefreshLock,
-  MemberId,
-} from "../../core/refresh/types.ts"
+import type { AttemptKey, TokenPair, RefreshLock, MemberId } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { RefreshRequest, SendResult, RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import type { TokenEndpoint } from "../../core/ports/token-endpoint.ts"
@@ -69,10 +63,6 @@ export class RefreshSender {
   /** For the lock that was proposed last, until its first attempt. */
   #commitOf: CommitConfirmation | null = null
 
-  /** This device's newest request. Null if it isn't known. */
-  #newestRequest: AttemptKey | null = null
-  /** The newest pair on the disk. The log may not have committed it yet. */
-  #writtenPair: TokenPair | null = null
   #wasSentTwice: Promise<boolean> = Promise.resolve(false)
   #retryAfterMs: number | null = null
 
@@ -137,36 +127,6 @@ export class RefreshSender {
     this.#prepared = { of: pair, endpoint, target, request }
     // `send` awaits the same promise, and reports the failure.
     request.catch(() => (this.#prepared = null))
-  }
-
-  /**
-   * Called when an entry is on the disk. After a restart, the log doesn't say yet what is
-   * committed, and a snapshot may replace these entries. Then only this file remembers the request.
-   */
-  entryWritten(index: number, entry: LogEntry | undefined): void {
-    if (entry?.type === "login" || entry?.type === "result") this.#writtenPair = entry.pair
-    if (entry?.type !== "lock" || entry.holder !== this.#options.self) return
-    const pair = [this.#writtenPair, this.#options.stateMachine.state.pair].find(
-      (one) => one?.epoch === entry.epoch && one.generation === entry.generation,
-    )
-    if (pair != null) this.#newestRequest = attemptKey(pair, index, 1)
-  }
-
-  /**
-   * Called when the log's state changes. If the login of the newest request is no longer valid, the
-   * refresh worker sends nothing more for it. A worker outlives the application that started it, so
-   * the request may be from an earlier run.
-   */
-  stateChanged(): void {
-    const { worker, self, stateMachine } = this.#options
-    const { epoch, pair, lock } = stateMachine.state
-    if (pair !== null && lock?.holder === self)
-      this.#newestRequest = attemptKey(pair, lock.number, 1)
-    const request = this.#newestRequest
-    if (request === null || request.epoch >= epoch) return
-    this.#newestRequest = null
-    const isBusy = worker.sends(request) === null
-    if (isBusy) worker.fence?.(request)
   }
 
   /**

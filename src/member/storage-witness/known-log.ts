@@ -8,16 +8,22 @@ import type { LogViews } from "../raft/views.ts"
 
 export class KnownLog {
   readonly disk: PersistedState
-  /** Undefined until it is needed. Null if this program can't apply the log. */
+  /** Undefined until it is needed. */
   #state: StoredState | null | undefined
 
   constructor(disk: PersistedState) {
     this.disk = disk
   }
 
+  /** Null if this program can't apply the log. */
+  state(views: LogViews): StoredState | null {
+    if (this.#state === undefined) this.#state = tryOrNull(() => views.written(this.disk).state)
+    return this.#state
+  }
+
   /** See `isReplacedIn`. */
   hasReplaced(pair: TokenPair, views: LogViews): boolean {
-    if (this.#state === undefined) this.#state = tryOrNull(() => views.written(this.disk).state)
-    return this.#state !== null && isReplacedIn(this.#state, pair, views.applied.incarnation ?? 0)
+    const state = this.state(views)
+    return state !== null && isReplacedIn(state, pair, views.applied.incarnation ?? 0)
   }
 }

@@ -22,6 +22,7 @@ import type {
   RecordedAnswer,
   SendResult,
 } from "#internal/core/ports/refresh-worker"
+import { attemptKey } from "#internal/core/refresh/attempts"
 import type { OtherSenders } from "./other-senders.ts"
 import type { RecordLog } from "./record-log.ts"
 import type { WorkerSlot, WorkerSlots } from "./worker-slots.ts"
@@ -41,7 +42,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   #last: WorkerSlot | null = null
   #urlToDial: string | null = null
   #intent: { readonly parent: Lineage; readonly proposal: string } | null = null
-  #isSending = false
+  #sending: AttemptKey | null = null
   #isLeaving = false
   /** True if the last request was a further one of its refresh lock, and couldn't be sent. */
   isUnsent = false
@@ -84,8 +85,8 @@ export class ClaimedRefreshWorker implements RefreshWorker {
 
   /** Lets another login have the slot as soon as this login's request is over. */
   leave(): void {
-    this.#isLeaving = this.#isSending
-    if (this.#isSending) return
+    this.#isLeaving = this.#sending !== null
+    if (this.#isLeaving) return
     const slot = this.#slot
     this.#slot = null
     if (slot !== null) this.#slots.leave(slot)
@@ -110,7 +111,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     await this.takeSlot(null)
     const slot = this.#slot
     if (slot === null) return { type: "unsent", cause: "not_claimed" }
-    this.#isSending = true
+    this.#sending = key
     this.isUnsent = false
     try {
       const refusal = key.lock === NO_LOCK ? null : await this.#log.secure(key.lock, key.attempt)
@@ -121,7 +122,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
       this.isUnsent = result.type === "unsent" && key.attempt > 1
       return result
     } finally {
-      this.#isSending = false
+      this.#sending = null
       if (this.#isLeaving || !isFirst) this.leave()
     }
   }
@@ -149,6 +150,20 @@ export class ClaimedRefreshWorker implements RefreshWorker {
 
   fence(key: AttemptKey): void {
     this.#slot?.worker.fence?.(this.#inJournal(key))
+  }
+
+  /**
+   * Withdraws the order in progress if another process has refreshed its token, as `Withdrawal`
+   * does on a device. All processes sign as one member, so only the claim tells whose pair it is.
+   */
+  pairChanged(pair: TokenPair | null): void {
+    const key = this.#sending
+    if (key === null || pair?.epoch !== key.epoch) return
+    const isReplaced = pair.generation > key.generation && pair.lineage !== key.parent
+    if (!isReplaced || (this.#log.claim?.lock ?? NO_LOCK) <= key.lock) return
+    this.fence(key)
+    // Other logins may be waiting for the slot.
+    this.#slot?.worker.abortReplaced?.(this.#inJournal(attemptKey(pair, NO_LOCK, 1)))
   }
 
   latest(lock: LockKey): number {
