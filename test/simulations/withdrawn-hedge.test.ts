@@ -3,8 +3,11 @@
 
 import { expect, test } from "vitest"
 
-import { MINUTE_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
-import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
+import {
+  MINUTE_MS,
+  Scenario,
+  type ScenarioOptions,
+} from "../../cluster/simulate/scenario/scenario.ts"
 import { StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Apart } from "./storage-household.ts"
 
@@ -12,10 +15,20 @@ const NEWEST_PAIR_ONLY = { type: "grace", windowSeconds: 60, answers: "new" } as
 const NO_HEDGE = { refreshes: 2, sentTwice: 0, revoked: 0 }
 
 /** The request of m1 is lost, and its hedge is due in eight seconds. */
-async function withLostRequest(policy: ReplayPolicy = NEWEST_PAIR_ONLY): Promise<Scenario> {
-  const cluster = await Scenario.loggedIn({ policy })
+async function withLostRequest(options: ScenarioOptions = {}): Promise<Scenario> {
+  const cluster = await Scenario.loggedIn({ policy: NEWEST_PAIR_ONLY, ...options })
   cluster.world.setRoute({ requestLost: 1 })
   cluster.demand(1, true)
+  await cluster.runFor(2_000)
+  cluster.world.setRoute({ requestLost: 0 })
+  return cluster
+}
+
+/** Then m2 has taken over, and its request is lost too. */
+async function withLostTakeover(options: ScenarioOptions): Promise<Scenario> {
+  const cluster = await withLostRequest(options)
+  cluster.world.setRoute({ requestLost: 1 })
+  await cluster.takeOver(2)
   await cluster.runFor(2_000)
   cluster.world.setRoute({ requestLost: 0 })
   return cluster
@@ -40,15 +53,13 @@ test("the holder sends no hedge after a takeover has brought a pair", async () =
 test.for([NEWEST_PAIR_ONLY, { type: "idempotent" }] as const)(
   "a takeover sends no hedge after a later takeover has brought a pair (%j)",
   async (policy) => {
-    const cluster = await withLostRequest(policy)
-    cluster.world.setRoute({ requestLost: 1 })
-    await cluster.takeOver(2)
-    await cluster.runFor(2_000)
-    cluster.world.setRoute({ requestLost: 0 })
+    const cluster = await withLostTakeover({ policy })
 
     await cluster.takeOver(0)
 
-    expect(await countsAfterRefresh(cluster)).toMatchObject(NO_HEDGE)
+    // The hedge of m1 is harmless at an idempotent server.
+    const sentTwice = policy.type === "idempotent" ? 1 : 0
+    expect(await countsAfterRefresh(cluster)).toMatchObject({ ...NO_HEDGE, sentTwice })
   },
 )
 
@@ -106,16 +117,39 @@ test("a pair that the holder has only read in the storage witness withdraws its 
   expect(apart.harm).toEqual([])
 })
 
-test("a holder whose hedge was withdrawn doesn't wait for its lost request", async () => {
-  const cluster = await withLostRequest({ type: "idempotent" })
-  await cluster.takeOver(0)
-  await cluster.until("all have the pair", () => cluster.all("1.2"))
+test.for([undefined, "eager"] as const)(
+  "a takeover whose hedge was withdrawn doesn't wait for its lost request (fallback: %s)",
+  async (fallback) => {
+    const cluster = await withLostTakeover({ policy: { type: "idempotent" }, fallback })
+    await cluster.takeOver(0)
+    await cluster.until("all have the pair", () => cluster.all("1.2"))
+    if (fallback === "eager") for (const at of [0, 1]) cluster.member(at).crash()
+    await cluster.runFor(20_000)
 
-  cluster.demand(1, true)
+    cluster.demand(2, true)
 
-  await cluster.until("m1 has refreshed", () => cluster.all("1.3"), 2_000)
-  expect(cluster.world.server.counts.posts).toBe(2)
-})
+    await cluster.until("m2 has refreshed", () => cluster.all("1.3"), 30_000)
+    expect(cluster.world.server.counts.revoked).toBe(0)
+  },
+)
+
+// The holder's hedge races the takeover, whether or not its own user has asked for one before.
+test.for(["a demand", "a needless takeover"])(
+  "a harmless hedge of a refresh that %s began is still sent",
+  async (cause) => {
+    const cluster = await Scenario.loggedIn({ policy: { type: "idempotent" } })
+    const { world } = cluster
+    world.setRoute({ requestLost: 1 })
+    if (cause === "a demand") cluster.demand(2, true)
+    else await cluster.takeOver(2)
+    await cluster.runFor(2_000)
+    world.setRoute({ requestLost: 0 })
+
+    await cluster.takeOver(0)
+
+    expect(await countsAfterRefresh(cluster)).toMatchObject({ sentTwice: 1, revoked: 0 })
+  },
+)
 
 test("a takeover's own pair doesn't withdraw its third request", async () => {
   const cluster = await withLostRequest()

@@ -126,8 +126,8 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
     const takeNext = (): Sending<M> | null => {
       const sending = next
       if (sending === null || run !== this.#run) return null
-      const { key } = sending
-      next = { ...sending, key: { ...key, attempt: key.attempt + 1 } }
+      const { key, hedgeOf = sending } = sending
+      next = { ...sending, hedgeOf, key: { ...key, attempt: key.attempt + 1 } }
       this.#world.watch.carries(sending)
       return sending
     }

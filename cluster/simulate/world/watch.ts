@@ -107,6 +107,8 @@ export interface Sending<M = SimulatedMember> {
   readonly api?: string | null
   /** The network from which it is sent. */
   readonly place?: string
+  /** The order's first request, if the refresh worker repeats it by itself. */
+  readonly hedgeOf?: Sending<M>
 }
 
 /** The outcome of a request, as its sender sees it. */

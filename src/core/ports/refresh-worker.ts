@@ -115,7 +115,7 @@ export interface RefreshWorker {
    */
   fence?(key: AttemptKey): void
   /**
-   * This token of the log is about to be sent. Aborts the open requests of a replaced login or of a
+   * This token is about to be sent. Aborts the open requests of a replaced login or of a
    * withdrawn order, whose responses would be discarded. Doesn't reach a worker of an earlier run.
    */
   abortReplaced?(current: TokenKey): void

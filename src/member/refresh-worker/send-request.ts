@@ -38,7 +38,7 @@ export interface SendRequestOptions {
    */
   readonly encryptionKey: Uint8Array
   readonly clock: Clock
-  /** True once the order's login has ended. Then no further request is claimed. */
+  /** True once the order is withdrawn. Then no further request is claimed. */
   readonly isWithdrawn: () => boolean
   /** Aborts all requests of the order. Those that were sent are recorded as having no response. */
   readonly aborter: AbortController

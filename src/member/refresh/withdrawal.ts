@@ -6,8 +6,15 @@
 
 import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import { attemptKey } from "../../core/refresh/attempts.ts"
+import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { isReplacedIn, type StoredState } from "../../core/refresh/state/stored-use.ts"
-import type { LockNumber, LogEntry, MemberId, TokenPair } from "../../core/refresh/types.ts"
+import type {
+  AttemptKey,
+  LogEntry,
+  MemberId,
+  RefreshLock,
+  TokenPair,
+} from "../../core/refresh/types.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 
 export interface WithdrawalOptions {
@@ -16,13 +23,18 @@ export interface WithdrawalOptions {
   readonly worker: RefreshWorker
 }
 
+interface Order {
+  readonly pair: TokenPair
+  readonly lock: Pick<RefreshLock, "number" | "replaces">
+}
+
 /** Applies a whole log, which takes time. Returns null if that fails. */
 type ReadState = () => StoredState | null
 
 export class Withdrawal {
   readonly #options: WithdrawalOptions
-  /** This device's newest refresh lock, and its pair. Null if it isn't known. */
-  #order: { readonly pair: TokenPair; readonly lock: LockNumber } | null = null
+  /** That of this device's newest refresh lock. Null if it isn't known. */
+  #order: Order | null = null
   /** The newest pair on the disk. The log may not have committed it yet. */
   #writtenPair: TokenPair | null = null
 
@@ -33,8 +45,6 @@ export class Withdrawal {
   /**
    * Called when an entry is on the disk. After a restart, the log doesn't say yet what is
    * committed, and a snapshot may replace these entries. Then only this file remembers the order.
-   *
-   * @param readDisk see {@link Withdrawal.logRead}.
    */
   entryWritten(index: number, entry: LogEntry | undefined, readDisk: ReadState): void {
     const { self, stateMachine } = this.#options
@@ -44,16 +54,19 @@ export class Withdrawal {
     const pair = [this.#writtenPair, stateMachine.state.pair].find(
       (one) => one?.epoch === entry.epoch && one.generation === entry.generation,
     )
-    if (pair != null) this.#order = { pair, lock: index }
+    if (pair != null) this.#order = { pair, lock: { number: index, replaces: entry.replaces } }
   }
 
   /** Called when the log's state changes. */
   stateChanged(): void {
     const { self, stateMachine } = this.#options
-    const { epoch, pair, lock } = stateMachine.state
-    if (pair !== null && lock?.holder === self) this.#order = { pair, lock: lock.number }
-    if (this.#order !== null && this.#order.pair.epoch < epoch) this.#withdraw()
-    else this.#heed(stateMachine.state)
+    const { state } = stateMachine
+    const { epoch, pair, lock } = state
+    if (pair !== null && lock?.holder === self) this.#order = { pair, lock }
+    const order = this.#order
+    if (order === null) return
+    if (order.pair.epoch < epoch || (this.#yields(order) && this.#isOvertaken(order, state)))
+      this.#withdraw(order)
   }
 
   /**
@@ -61,31 +74,42 @@ export class Withdrawal {
    * server has used the token, whether or not its result is committed.
    */
   logRead(read: ReadState): void {
-    const stored = this.#isWorkerBusy() ? read() : null
-    if (stored !== null) this.#heed(stored)
+    const order = this.#order
+    if (order === null || !this.#yields(order) || !this.#isWorkerBusy(order)) return
+    const stored = read()
+    if (stored !== null && this.#isOvertaken(order, stored)) this.#withdraw(order)
   }
 
   /**
-   * A pair of this member withdraws nothing. If only the newest pair is valid, the second request
-   * of the same order may have replaced it, and the third one then saves the login.
+   * True if the order ends at another member's newer pair: a hedge would make that pair invalid, or
+   * the order is a takeover (invariant 12). Any other hedge is harmless, ends the worker's wait,
+   * and brings a pair if the other one is never committed.
    */
-  #heed(stored: StoredState): void {
+  #yields({ lock }: Order): boolean {
+    const hedge = secondSendTiming(this.#options.stateMachine.planned())
+    return hedge?.hearsBoth === true || lock.replaces !== null
+  }
+
+  /**
+   * A pair of this member doesn't count. The order's second request may have made it invalid, and
+   * the third one then saves the login.
+   */
+  #isOvertaken({ pair }: Order, stored: StoredState): boolean {
     const { self, stateMachine } = this.#options
-    if (this.#order === null || stored.pair === null || stored.pair.by === self) return
-    const incarnation = stateMachine.state.incarnation ?? 0
-    if (isReplacedIn(stored, this.#order.pair, incarnation)) this.#withdraw()
+    if (stored.pair === null || stored.pair.by === self) return false
+    return isReplacedIn(stored, pair, stateMachine.state.incarnation ?? 0)
   }
 
-  #withdraw(): void {
-    const order = this.#isWorkerBusy() ? this.#order : null
+  #withdraw(order: Order): void {
     this.#order = null
-    if (order !== null) this.#options.worker.fence?.(attemptKey(order.pair, order.lock, 1))
+    if (this.#isWorkerBusy(order)) this.#options.worker.fence?.(firstAttemptOf(order))
   }
 
-  #isWorkerBusy(): boolean {
-    const order = this.#order
-    return (
-      order !== null && this.#options.worker.sends(attemptKey(order.pair, order.lock, 1)) === null
-    )
+  #isWorkerBusy(order: Order): boolean {
+    return this.#options.worker.sends(firstAttemptOf(order)) === null
   }
+}
+
+function firstAttemptOf({ pair, lock }: Order): AttemptKey {
+  return attemptKey(pair, lock.number, 1)
 }

@@ -7,10 +7,12 @@
  * slot holds requests of other logins too.
  */
 
-import type { Exchange, PreparedRequest } from "#oauth/types"
+import { tryOrNull } from "#internal/core/base/errors"
+import type { Exchange } from "#oauth/types"
 import {
   NO_LOCK,
   type AttemptKey,
+  type ClusterState,
   type Lineage,
   type TokenKey,
   type TokenPair,
@@ -20,9 +22,9 @@ import type {
   RefreshWorker,
   AttemptVerdict,
   RecordedAnswer,
+  RefreshRequest,
   SendResult,
 } from "#internal/core/ports/refresh-worker"
-import { attemptKey } from "#internal/core/refresh/attempts"
 import type { OtherSenders } from "./other-senders.ts"
 import type { RecordLog } from "./record-log.ts"
 import type { WorkerSlot, WorkerSlots } from "./worker-slots.ts"
@@ -42,7 +44,9 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   #last: WorkerSlot | null = null
   #urlToDial: string | null = null
   #intent: { readonly parent: Lineage; readonly proposal: string } | null = null
-  #sending: AttemptKey | null = null
+  #isSending = false
+  /** The order in progress, if its hedge would make another process's newer pair invalid. */
+  #hedged: AttemptKey | null = null
   #isLeaving = false
   /** True if the last request was a further one of its refresh lock, and couldn't be sent. */
   isUnsent = false
@@ -85,8 +89,8 @@ export class ClaimedRefreshWorker implements RefreshWorker {
 
   /** Lets another login have the slot as soon as this login's request is over. */
   leave(): void {
-    this.#isLeaving = this.#sending !== null
-    if (this.#isLeaving) return
+    this.#isLeaving = this.#isSending
+    if (this.#isSending) return
     const slot = this.#slot
     this.#slot = null
     if (slot !== null) this.#slots.leave(slot)
@@ -103,7 +107,7 @@ export class ClaimedRefreshWorker implements RefreshWorker {
 
   async send(
     key: AttemptKey,
-    request: PreparedRequest,
+    request: RefreshRequest,
     received?: (exchange: Exchange) => void,
   ): Promise<SendResult> {
     // A slot is taken before the refresh lock, but only for the refresh lock's first request.
@@ -111,7 +115,8 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     await this.takeSlot(null)
     const slot = this.#slot
     if (slot === null) return { type: "unsent", cause: "not_claimed" }
-    this.#sending = key
+    this.#isSending = true
+    this.#hedged = request.second?.hearsBoth === true ? key : null
     this.isUnsent = false
     try {
       const refusal = key.lock === NO_LOCK ? null : await this.#log.secure(key.lock, key.attempt)
@@ -122,7 +127,8 @@ export class ClaimedRefreshWorker implements RefreshWorker {
       this.isUnsent = result.type === "unsent" && key.attempt > 1
       return result
     } finally {
-      this.#sending = null
+      this.#isSending = false
+      this.#hedged = null
       if (this.#isLeaving || !isFirst) this.leave()
     }
   }
@@ -153,17 +159,15 @@ export class ClaimedRefreshWorker implements RefreshWorker {
   }
 
   /**
-   * Withdraws the order in progress if another process has refreshed its token, as `Withdrawal`
-   * does on a device. All processes sign as one member, so only the claim tells whose pair it is.
+   * Withdraws a hedge if another process has refreshed its token, as `Withdrawal` does on a device.
+   * All processes sign as one member, so the result's refresh lock tells whose pair it is.
    */
-  pairChanged(pair: TokenPair | null): void {
-    const key = this.#sending
-    if (key === null || pair?.epoch !== key.epoch) return
-    const isReplaced = pair.generation > key.generation && pair.lineage !== key.parent
-    if (!isReplaced || (this.#log.claim?.lock ?? NO_LOCK) <= key.lock) return
-    this.fence(key)
-    // Other logins may be waiting for the slot.
-    this.#slot?.worker.abortReplaced?.(this.#inJournal(attemptKey(pair, NO_LOCK, 1)))
+  pairChanged({ pair, proof }: ClusterState): void {
+    const key = this.#hedged
+    if (key === null || pair?.epoch !== key.epoch || proof?.lock === key.lock) return
+    // The worker is told even if its journal fails.
+    if (pair.generation > key.generation && pair.lineage !== key.parent)
+      tryOrNull(() => this.fence(key))
   }
 
   latest(lock: LockKey): number {

@@ -507,7 +507,7 @@ export class FleetLogin implements Coordinator, LoginOwner {
     this.#proposals.progress()
     targets.stateChanged()
     if (this.#login.pairChanged()) {
-      this.#worker.pairChanged(this.#stateMachine.state.pair)
+      this.#worker.pairChanged(this.#stateMachine.state)
       this.#order.isAwaited = false
       this.#readAgain.somethingChanged()
       this.#login.journalCleanup.forgetHistory()

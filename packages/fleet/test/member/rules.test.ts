@@ -121,62 +121,6 @@ test("the user may have the token sent again if the process of the second reques
   expect(fleet.world.server.counts.posts).toBe(1)
 })
 
-const NEWEST_PAIR_ONLY = { type: "grace", windowSeconds: 60, answers: "new" } as const
-
-/** The request of process 1 is lost, and process 0 takes over before its hedge is due. */
-async function overtaken(fleet: Fleet): Promise<void> {
-  await fleet.logIn()
-  fleet.world.setRoute({ requestLost: 1 })
-  fleet.need(1, true)
-  await fleet.runFor(2_000)
-  fleet.world.setRoute({ requestLost: 0 })
-  fleet.need(0, true)
-  await fleet.runFor(500)
-  await fleet.login(0).run("take-over", { preview: false })
-  await fleet.runFor(2_000)
-  expect(fleet.generations()).toEqual([2, 2, 2])
-}
-
-test("a process sends no hedge after another one's takeover has brought a pair", async () => {
-  const fleet = new Fleet({ policy: NEWEST_PAIR_ONLY })
-  await overtaken(fleet)
-  await fleet.runFor(200_000)
-
-  fleet.need(2, true)
-  await fleet.runFor(2_000)
-
-  expect(fleet.generations()).toEqual([3, 3, 3])
-  expect(fleet.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })
-})
-
-test("a process whose hedge was withdrawn doesn't wait for its lost request", async () => {
-  const fleet = new Fleet({ policy: { type: "idempotent" } })
-  await overtaken(fleet)
-
-  fleet.need(1, true)
-  await fleet.runFor(2_000)
-
-  expect(fleet.generations()).toEqual([3, 3, 3])
-})
-
-test("a process's own pair doesn't withdraw its third request", async () => {
-  const fleet = new Fleet({ policy: NEWEST_PAIR_ONLY })
-  const { world } = fleet
-  await fleet.logIn()
-  world.setRoute({ slowMs: 12_000 })
-  fleet.need(1, true)
-  await world.runFor(5_000, () => world.server.counts.refreshes === 1)
-  world.setRoute({ slowMs: 0, replyLost: 1 })
-  await world.runFor(20_000, () => world.server.counts.refreshes === 2)
-  world.setRoute({ replyLost: 0 })
-  await fleet.runFor(400_000)
-
-  fleet.need(2, true)
-  await fleet.runFor(2_000)
-
-  expect(world.server.counts).toMatchObject({ refreshes: 4, revoked: 0 })
-})
-
 test("a second request that couldn't be sent is tried again until the server can be reached", async () => {
   const fleet = new Fleet({ lastResort: "resend" })
   await fleet.logIn()
