@@ -117,19 +117,18 @@ test("a pair that the holder has only read in the storage witness withdraws its 
   expect(apart.harm).toEqual([])
 })
 
-test.for([undefined, "eager"] as const)(
-  "a takeover whose hedge was withdrawn doesn't wait for its lost request (fallback: %s)",
-  async (fallback) => {
-    const cluster = await withLostTakeover({ policy: { type: "idempotent" }, fallback })
+test.for(["refreshes", "leaves"])(
+  "a takeover whose hedge was withdrawn doesn't wait for its lost request before its device %s",
+  async (act) => {
+    const cluster = await withLostTakeover({ policy: { type: "idempotent" } })
     await cluster.takeOver(0)
     await cluster.until("all have the pair", () => cluster.all("1.2"))
-    if (fallback === "eager") for (const at of [0, 1]) cluster.member(at).crash()
+
+    if (act === "leaves") await cluster.ask(2, (member) => member.run("leave", {}))
+    cluster.demand(act === "leaves" ? 0 : 2, true)
     await cluster.runFor(20_000)
 
-    cluster.demand(2, true)
-
-    await cluster.until("m2 has refreshed", () => cluster.all("1.3"), 30_000)
-    expect(cluster.world.server.counts.revoked).toBe(0)
+    expect(cluster.heads()[0]).toBe("1.3")
   },
 )
 

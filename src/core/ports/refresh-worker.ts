@@ -115,8 +115,8 @@ export interface RefreshWorker {
    */
   fence?(key: AttemptKey): void
   /**
-   * This token is about to be sent. Aborts the open requests of a replaced login or of a
-   * withdrawn order, whose responses would be discarded. Doesn't reach a worker of an earlier run.
+   * Aborts the open requests of a replaced login or of a withdrawn order, whose responses would be
+   * discarded in favour of this token of the log. Doesn't reach a worker of an earlier run.
    */
   abortReplaced?(current: TokenKey): void
   /**

@@ -58,7 +58,6 @@ export class OfflineSender {
   async send(pair: TokenPair, permission: SendConditions): Promise<OfflineResult> {
     const endpoint = this.#options.endpoint()
     if (endpoint === null) return ended({ type: "unsent", cause: "no_provider" })
-    this.#options.worker.abortReplaced?.(attemptKey(pair, NO_LOCK, 1))
     return sendIfAllowed<OfflineResult>(this.#options.gate, {
       ...permission,
       confirmation: null,

@@ -5,7 +5,7 @@
  */
 
 import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
-import { attemptKey } from "../../core/refresh/attempts.ts"
+import { attemptKey, NO_LOCK } from "../../core/refresh/attempts.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { isReplacedIn, type StoredState } from "../../core/refresh/state/stored-use.ts"
 import type {
@@ -59,14 +59,21 @@ export class Withdrawal {
 
   /** Called when the log's state changes. */
   stateChanged(): void {
-    const { self, stateMachine } = this.#options
+    const { self, stateMachine, worker } = this.#options
     const { state } = stateMachine
     const { epoch, pair, lock } = state
     if (pair !== null && lock?.holder === self) this.#order = { pair, lock }
     const order = this.#order
     if (order === null) return
-    if (order.pair.epoch < epoch || (this.#yields(order) && this.#isOvertaken(order, state)))
-      this.#withdraw(order)
+    const hasLoginEnded = order.pair.epoch < epoch
+    if (!hasLoginEnded && !(this.#yields(order) && this.#isOvertaken(order, state))) return
+    this.#order = null
+    if (!this.#isWorkerBusy(order)) return
+    worker.fence?.(firstAttemptOf(order))
+    // The hedge's response would have ended the wait for a lost request. Meanwhile the peers take a
+    // busy worker for a refresh, and wait too.
+    if (!hasLoginEnded && !this.#hearsBoth && pair !== null)
+      worker.abortReplaced?.(attemptKey(pair, NO_LOCK, 1))
   }
 
   /**
@@ -77,7 +84,8 @@ export class Withdrawal {
     const order = this.#order
     if (order === null || !this.#yields(order) || !this.#isWorkerBusy(order)) return
     const stored = read()
-    if (stored !== null && this.#isOvertaken(order, stored)) this.#withdraw(order)
+    if (stored !== null && this.#isOvertaken(order, stored))
+      this.#options.worker.fence?.(firstAttemptOf(order))
   }
 
   /**
@@ -86,8 +94,12 @@ export class Withdrawal {
    * and brings a pair if the other one is never committed.
    */
   #yields({ lock }: Order): boolean {
-    const hedge = secondSendTiming(this.#options.stateMachine.planned())
-    return hedge?.hearsBoth === true || lock.replaces !== null
+    return this.#hearsBoth || lock.replaces !== null
+  }
+
+  /** See `SecondSendTiming.hearsBoth`. */
+  get #hearsBoth(): boolean {
+    return secondSendTiming(this.#options.stateMachine.planned())?.hearsBoth === true
   }
 
   /**
@@ -98,11 +110,6 @@ export class Withdrawal {
     const { self, stateMachine } = this.#options
     if (stored.pair === null || stored.pair.by === self) return false
     return isReplacedIn(stored, pair, stateMachine.state.incarnation ?? 0)
-  }
-
-  #withdraw(order: Order): void {
-    this.#order = null
-    if (this.#isWorkerBusy(order)) this.#options.worker.fence?.(firstAttemptOf(order))
   }
 
   #isWorkerBusy(order: Order): boolean {
