@@ -4,6 +4,7 @@ import { expect, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { persistedOf } from "../../cluster/simulate/story/log-reader.ts"
+import { endsByAdvice } from "../../cluster/simulate/story/script.ts"
 import { writeNote } from "../../src/member/storage-witness/note.ts"
 import { Apart } from "./storage-household.ts"
 
@@ -150,3 +151,19 @@ test.each([
     expect(apart.votersOf(laptop)).toEqual(["m1", "m2", "storage"])
   },
 )
+
+test("if a device leaves while the other voter's restore is unnoticed, the advice brings the login back", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop } = apart
+  const image = desk.member.disk.image()
+  await apart.visits(desk, laptop)
+  home.record.restore(desk.member, image, "none")
+  await apart.open(laptop)
+  await apart.run(laptop, "leave", {})
+
+  await apart.open(desk)
+
+  expect(desk.status()).toMatchObject({ cause: "restored", quorum: false })
+  await endsByAdvice(home, [desk.member])
+  expect(apart.harm).toEqual([])
+})
