@@ -12,6 +12,7 @@ import { StorageError } from "../../src/core/ports/witness-storage.ts"
 import { Apart } from "./storage-household.ts"
 
 const NEWEST_PAIR_ONLY = { type: "grace", windowSeconds: 60, answers: "new" } as const
+const SAME_PAIR = { ...NEWEST_PAIR_ONLY, answers: "same" } as const
 const NO_HEDGE = { refreshes: 2, sentTwice: 0, revoked: 0 }
 
 /** The request of m1 is lost, and its hedge is due in eight seconds. */
@@ -50,15 +51,15 @@ test("the holder sends no hedge after a takeover has brought a pair", async () =
   expect(await countsAfterRefresh(cluster)).toMatchObject(NO_HEDGE)
 })
 
-test.for([NEWEST_PAIR_ONLY, { type: "idempotent" }] as const)(
+test.for([NEWEST_PAIR_ONLY, SAME_PAIR])(
   "a takeover sends no hedge after a later takeover has brought a pair (%j)",
   async (policy) => {
     const cluster = await withLostTakeover({ policy })
 
     await cluster.takeOver(0)
 
-    // The hedge of m1 is harmless at an idempotent server.
-    const sentTwice = policy.type === "idempotent" ? 1 : 0
+    // The hedge of m1 is within the grace period, and harmless if it gets the same pair.
+    const sentTwice = policy === SAME_PAIR ? 1 : 0
     expect(await countsAfterRefresh(cluster)).toMatchObject({ ...NO_HEDGE, sentTwice })
   },
 )
@@ -117,18 +118,30 @@ test("a pair that the holder has only read in the storage witness withdraws its 
   expect(apart.harm).toEqual([])
 })
 
-test.for(["refreshes", "leaves"])(
-  "a takeover whose hedge was withdrawn doesn't wait for its lost request before its device %s",
-  async (act) => {
-    const cluster = await withLostTakeover({ policy: { type: "idempotent" } })
+test("a device whose takeover was withdrawn leaves without waiting for its lost request", async () => {
+  const cluster = await withLostTakeover({ policy: SAME_PAIR })
+  await cluster.takeOver(0)
+  await cluster.until("all have the pair", () => cluster.all("1.2"))
+
+  await cluster.ask(2, (member) => member.run("leave", {}))
+
+  expect(cluster.member(2).coordinator?.status().cause).toBe("removed")
+})
+
+// Nothing can abort the request of an earlier run's worker, so only the hedge ends its wait.
+test.for(["idempotent", "multi-use"] as const)(
+  "a restart during a lost takeover doesn't delay the next refresh (%s)",
+  async (type) => {
+    const cluster = await withLostTakeover({ policy: { type } })
+    cluster.member(2).crash()
     await cluster.takeOver(0)
+    cluster.member(2).start()
     await cluster.until("all have the pair", () => cluster.all("1.2"))
 
-    if (act === "leaves") await cluster.ask(2, (member) => member.run("leave", {}))
-    cluster.demand(act === "leaves" ? 0 : 2, true)
+    cluster.demand(2, true)
     await cluster.runFor(20_000)
 
-    expect(cluster.heads()[0]).toBe("1.3")
+    expect(cluster.heads()).toEqual(["1.3", "1.3", "1.3"])
   },
 )
 
@@ -136,7 +149,7 @@ test.for(["refreshes", "leaves"])(
 test.for(["a demand", "a needless takeover"])(
   "a harmless hedge of a refresh that %s began is still sent",
   async (cause) => {
-    const cluster = await Scenario.loggedIn({ policy: { type: "idempotent" } })
+    const cluster = await Scenario.loggedIn({ policy: SAME_PAIR })
     const { world } = cluster
     world.setRoute({ requestLost: 1 })
     if (cause === "a demand") cluster.demand(2, true)

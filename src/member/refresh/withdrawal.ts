@@ -4,6 +4,7 @@
  * order may be from an earlier run.
  */
 
+import { allowsTakeover } from "../../core/oauth/policy.ts"
 import type { RefreshWorker } from "../../core/ports/refresh-worker.ts"
 import { attemptKey, NO_LOCK } from "../../core/refresh/attempts.ts"
 import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
@@ -90,11 +91,13 @@ export class Withdrawal {
 
   /**
    * True if the order ends at another member's newer pair: a hedge would make that pair invalid, or
-   * the order is a takeover (invariant 12). Any other hedge is harmless, ends the worker's wait,
-   * and brings a pair if the other one is never committed.
+   * the order is a takeover at a server that may revoke the grant for a replay (invariant 12). Any
+   * other hedge is harmless, ends the worker's wait, and brings a pair if the other one is never
+   * committed.
    */
   #yields({ lock }: Order): boolean {
-    return this.#hearsBoth || lock.replaces !== null
+    const { provider } = this.#options.stateMachine.planned()
+    return this.#hearsBoth || (lock.replaces !== null && !allowsTakeover(provider))
   }
 
   /** See `SecondSendTiming.hearsBoth`. */
