@@ -133,13 +133,18 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
     }
     let lost = false
     let received: (exchange: Exchange) => void = () => {}
+    const lose = (): void => {
+      lost = true
+      this.#world.watch.diedRecording?.()
+    }
+    let passedOn: SimulatedRequest<M> | null = null
     const inner = new InlineRefreshWorker({
-      journal: this.#journal(() => {
-        lost = true
-        this.#world.watch.diedRecording?.()
-      }),
+      journal: this.#journal(lose, () => (lives(life) ? passedOn : null)),
       lock: this.#lock.handle(),
-      send: this.#send(takeNext, (exchange) => received(exchange)),
+      send: this.#send(takeNext, (exchange, trip) => {
+        if (!trip.died) passedOn ??= trip
+        received(exchange)
+      }),
       dial: () => ({ close: () => {} }),
       crypto,
       identity,
@@ -162,6 +167,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
         next = { member, key, refreshToken, api, place: place?.() ?? "" }
         run = this.#run
         lost = false
+        passedOn = null
         this.#trips.clear()
         const result = await stirred(() => inner.send(key, request, hear))
         // The refresh worker died while it recorded the response. Its application sees the pipe
@@ -180,7 +186,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       sentAgoMs: (refreshLock) => inner.sentAgoMs?.(refreshLock) ?? null,
       kept: (isWanted) => stirred(() => inner.kept(isWanted)),
       forgetAnswer: (key) => inner.forgetAnswer(key),
-      holdsResponse: () => !courierSurvives && inner.holdsResponse(),
+      holdsResponse: () => (!courierSurvives || passedOn?.died === true) && inner.holdsResponse(),
       close: () => inner.close(),
     }
   }
@@ -188,12 +194,25 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
   /**
    * A worker process writes through a journal handle of its own, so that only the worker fails if
    * it dies or its disk fails. An inline worker shares the handle of the primary process.
+   *
+   * @param passedOn returns the request whose response the primary process has in memory.
    */
-  #journal(lose: () => void): Journal {
+  #journal(lose: () => void, passedOn: () => SimulatedRequest<M> | null): Journal {
     const { courierSurvives, dying, journal, member } = this.#options
     const hosts = journal()
     let workers = hosts
     const asPrimary = <T>(work: () => T): T => dying(work, () => member.crash())
+    const recorded = (trip: SimulatedRequest<M>): void => {
+      trip.isRecorded = true
+      this.#world.watch.recorded(trip.sending, trip.answer ?? { type: "no-answer" })
+    }
+    // A response dies with its worker, unless the worker has passed it on.
+    const recordForWorker = (key: AttemptKey, sealed: Uint8Array): void => {
+      const trip = passedOn()
+      if (trip?.sending.key.attempt !== key.attempt) return
+      asPrimary(() => hosts.answer(key, sealed))
+      recorded(trip)
+    }
     return {
       ...hosts,
       claim: (key, at) => {
@@ -210,18 +229,17 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
       },
       answer: (key: AttemptKey, sealed) => {
         const trip = this.#trips.get(key.attempt)
-        // A response dies with its worker, so the primary process must not write it later.
-        if (trip === undefined || trip.died) return
+        if (trip === undefined || trip.died) return recordForWorker(key, sealed)
         try {
           if (courierSurvives) dying(() => recordWithRetry(workers, journal, key, sealed), lose)
           else asPrimary(() => hosts.answer(key, sealed))
         } catch (error) {
           this.#world.watch.destroyed?.(trip.sending)
-          if (courierSurvives) return
-          throw error
+          if (!courierSurvives) throw error
+          trip.died = true
+          return recordForWorker(key, sealed)
         }
-        trip.isRecorded = true
-        this.#world.watch.recorded(trip.sending, trip.answer ?? { type: "no-answer" })
+        recorded(trip)
       },
       intend: (parent, proposal) => asPrimary(() => hosts.intend(parent, proposal)),
       void: (key) => asPrimary(() => hosts.void(key)),
@@ -243,7 +261,10 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
     return scheduler.schedule(scheduler.nowMs + ms, () => this.#options.whenAwake(ring))
   }
 
-  #send(takeNext: () => Sending<M> | null, received: (exchange: Exchange) => void): SendExchange {
+  #send(
+    takeNext: () => Sending<M> | null,
+    received: (exchange: Exchange, trip: SimulatedRequest<M>) => void,
+  ): SendExchange {
     const { member, whenAwake } = this.#options
     return (_, { claim, signal }) =>
       new Promise((resolve, reject) => {
@@ -259,7 +280,7 @@ export class SimulatedRefreshWorker<M extends Carried = SimulatedMember> {
             const { random, scheduler } = this.#world
             const isShort = random() >= this.#world.route().long
             if (isShort && (this.#trips.size === 1 || hasGrantedTokens(exchange)))
-              received(exchange)
+              received(exchange, trip)
             const waitMs = randomBetween(random, ...RECORDING_MS)
             scheduler.schedule(scheduler.nowMs + waitMs, () =>
               whenAwake(() => {

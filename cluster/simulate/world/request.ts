@@ -91,7 +91,7 @@ export interface RequestRefreshWorker<M = SimulatedMember> {
 export class SimulatedRequest<M = SimulatedMember> {
   /** The response that came back. Null if none has come. */
   answer: Extract<SendingEnd, { type: "answered" }> | null = null
-  /** The refresh worker died, so nothing more is recorded. */
+  /** The refresh worker died, so it records nothing more. */
   died = false
   /** The journal has the outcome. */
   isRecorded = false

@@ -140,7 +140,11 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
     this.#sending = key
     this.#isWithdrawn = false
     let answer: Exchange | null = null
-    const keep = (exchange: Exchange): void => received((answer = exchange))
+    let answeredKey: AttemptKey | null = null
+    const keep = (exchange: Exchange, attempt?: number): void => {
+      if (attempt !== undefined) answeredKey = { ...key, attempt }
+      received((answer = exchange))
+    }
     try {
       const worker = await this.#ready()
       if (this.#isWithdrawn) return { type: "unsent", cause: "not_claimed" }
@@ -155,7 +159,12 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
       }
       if (refreshWorkerAnswer?.type === "unsent")
         return { type: "unsent", cause: refreshWorkerAnswer.cause }
-      if (refreshWorkerAnswer === null) return await this.#lost(key, worker)
+      if (refreshWorkerAnswer === null) {
+        // Without a quorum, the log can't take the response, so this may be its only copy.
+        if (answer !== null && answeredKey !== null)
+          this.recordForWorker(answeredKey, request, answer)
+        return await this.#lost(key, worker)
+      }
       return answer === null ? this.#found(key) : { type: "answered", exchange: answer }
     } catch {
       // The journal failed. When it can be read again, its row will show whether a byte was sent.
@@ -353,7 +362,7 @@ export class RefreshWorkerProcess {
   readonly #child: ChildProcess
   readonly #pipe: Socket
   #resolveAnswer: (heard: RefreshWorkerAnswer) => void = () => {}
-  #receive: (exchange: Exchange) => void = () => {}
+  #receive: (exchange: Exchange, attempt?: number) => void = () => {}
   #isReady = false
   #isOver = false
 
@@ -383,7 +392,7 @@ export class RefreshWorkerProcess {
       try {
         for (const message of reader.push(chunk)) {
           if (message.type === "ready") isReady((this.#isReady = true))
-          else if (message.type === "received") this.#receive(message.exchange)
+          else if (message.type === "received") this.#receive(message.exchange, message.attempt)
           else this.#resolveAnswer(message)
         }
       } catch {
@@ -415,7 +424,7 @@ export class RefreshWorkerProcess {
   /** @param received is called with the response before its record is on the disk. */
   send(
     order: WorkerSendJob,
-    received: (exchange: Exchange) => void = () => {},
+    received: (exchange: Exchange, attempt?: number) => void = () => {},
   ): Promise<RefreshWorkerAnswer> {
     if (this.#isOver) return Promise.resolve(null)
     return new Promise((resolve) => {

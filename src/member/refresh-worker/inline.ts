@@ -30,6 +30,7 @@ import type {
   PreopenConnection,
   SendExchange,
 } from "../../core/ports/token-endpoint.ts"
+import { encodeExchange } from "../../io/wire/exchange-bytes.ts"
 import { decodeExchange } from "../../io/wire/exchange.ts"
 import {
   agoMs,
@@ -37,6 +38,7 @@ import {
   iterateResponses,
   currentMoment,
   decryptResponse,
+  responseEncryptionContext,
   sendRequest,
 } from "./send-request.ts"
 
@@ -177,6 +179,14 @@ export class InlineRefreshWorker implements RefreshWorker {
     this.#options.lock.close()
   }
 
+  /** Records the response that a worker process has passed on, and may not have recorded. */
+  protected recordForWorker(key: AttemptKey, request: RefreshRequest, exchange: Exchange): void {
+    const { crypto, identity } = this.#options
+    const context = responseEncryptionContext(key, request.hidesResponse)
+    const sealed = crypto.sealerTo(identity.encryptionKey, context)(encodeExchange(exchange))
+    this.#keep({ type: "answered", key, exchange, record: (to) => to.answer(key, sealed) })
+  }
+
   /**
    * Like a worker process, this one is busy until its responses are recorded. Otherwise a later
    * pair could be in the journal without its parent, and no later run would find it.
@@ -200,11 +210,15 @@ export class InlineRefreshWorker implements RefreshWorker {
     const sent = await sendRequest(options, { key, request, atMs: clock.uptimeMs() }, ahead)
     if (sent.type === "unsent") return sent
     for await (const answer of iterateResponses(sent)) {
-      this.#unrecorded = [...this.#unrecorded, answer]
-      this.#record()
+      this.#keep(answer)
       if (sent.others !== undefined) received(sent.exchange)
     }
     return { type: "answered", exchange: sent.exchange }
+  }
+
+  #keep(answer: AnsweredRequest): void {
+    this.#unrecorded = [...this.#unrecorded, answer]
+    this.#record()
   }
 
   /** Never throws, because the log may still accept a pair that can't be written to the disk. */

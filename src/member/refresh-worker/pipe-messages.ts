@@ -69,9 +69,9 @@ export type FromRefreshWorker =
   | { readonly type: "unsent"; readonly cause: string }
   /**
    * The response, before its record is on the disk. Not sent if the response is longer than a
-   * frame.
+   * frame. `attempt` is the one that it answers, and is absent up to 0.14.1.
    */
-  | { readonly type: "received"; readonly exchange: Exchange }
+  | { readonly type: "received"; readonly exchange: Exchange; readonly attempt?: number }
   /** The record is on the disk and the lock is free. No other response is expected. */
   | { readonly type: "answered" }
 

@@ -13,7 +13,6 @@ import { setImmediate as nextLoopPass, setTimeout as pause } from "node:timers/p
 import { InvariantError } from "../../core/base/assert.ts"
 import { forwardJumps } from "../../core/base/wall-jumps.ts"
 import { ORDER_ACCEPT_TIMEOUT_MS } from "../../core/refresh/timings.ts"
-import type { Exchange } from "../../core/oauth/types.ts"
 import type { AttemptKey } from "../../core/refresh/types.ts"
 import { sealerTo } from "../../io/crypto/sealed-to.ts"
 import { connectEarly } from "../../io/oauth/early-connection.ts"
@@ -262,7 +261,7 @@ class RefreshWorkerLoop {
       return
     }
     // The primary process proposes the log entry while the disk writes the record.
-    this.#reportExchange(sent.exchange)
+    this.#reportExchange(sent)
     for await (const answer of iterateResponses(sent)) {
       await recordAnswer(files, answer)
       // A primary process that gives no handover runs 0.9.0 or older.
@@ -327,9 +326,9 @@ class RefreshWorkerLoop {
     return this.#isAlone
   }
 
-  #reportExchange(exchange: Exchange): void {
+  #reportExchange({ exchange, key }: AnsweredRequest): void {
     try {
-      this.#write({ type: "received", exchange })
+      this.#write({ type: "received", exchange, attempt: key.attempt })
     } catch {
       // The exchange is too long for a frame, so the primary process reads the record.
     }

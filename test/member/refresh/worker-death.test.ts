@@ -1,5 +1,4 @@
-// A refresh worker dies right after it has recorded its response, and its application lives on. The
-// pair is in the journal.
+// A refresh worker dies as it records its response, and its application lives on.
 
 import { describe, expect, test } from "vitest"
 
@@ -58,4 +57,25 @@ describe("a refresh worker that dies after it has recorded the response", () => 
 
     expect(cluster.world.server.counts.posts).toBe(1)
   })
+})
+
+test("a response that only the application has survives its crash without a quorum", async () => {
+  const cluster = await Scenario.loggedIn({ policy: { type: "strict" }, lifetimeSeconds: 300 })
+  // A leader would have the pair in its own log.
+  const holder = cluster.members.find(({ id }) => id !== cluster.status(0).leader)!
+  cluster.world.setRoute({ slowMs: 5_000 })
+  cluster.demand(holder.at, true)
+  await cluster.until("the server has answered", () => cluster.world.server.counts.refreshes === 1)
+  for (const member of cluster.members) if (member !== holder) member.crash()
+  await cluster.runFor(4_500)
+  // The application saves the server's time first. The next write is the record of the response.
+  holder.disk.plan(2, { type: "crash", written: false })
+  await cluster.runFor(30_000)
+  expect(holder.coordinator?.token()?.generation).toBe(2)
+
+  holder.crash()
+  for (const member of cluster.members) member.start()
+
+  await cluster.until("all have its pair", () => cluster.all("1.2"))
+  expect(cluster.world.server.counts).toMatchObject({ posts: 1, revoked: 0 })
 })

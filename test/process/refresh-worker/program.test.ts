@@ -28,7 +28,10 @@ import {
   startRefreshWorkerAhead,
   startDetached,
 } from "../../../src/member/refresh-worker/start-process.ts"
-import type { WorkerSendJob } from "../../../src/member/refresh-worker/send-request.ts"
+import {
+  responseEncryptionContext,
+  type WorkerSendJob,
+} from "../../../src/member/refresh-worker/send-request.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
 import { connectEarly } from "../../../src/io/oauth/early-connection.ts"
@@ -444,6 +447,40 @@ test(
 
     expect(primary.sends(KEY)).toBe(1)
     expect(primary.kept().length).toBe(1)
+  },
+)
+
+test.for([
+  { attempt: 1, hidesResponse: false },
+  { attempt: 1, hidesResponse: true },
+  { attempt: 2, hidesResponse: false },
+])(
+  "a primary process records the response of a refresh worker that was killed before it could (%o)",
+  async ({ attempt, hidesResponse }) => {
+    const [at, server] = [newProfile(), await tokenEndpoint()]
+    const newWorkers = watchNewWorkers()
+    const primary = courier(at, PROGRAM)
+    const writer = new DatabaseSync(at.courierDb)
+    onTestFinished(() => writer.close())
+    server.arrived = () => {
+      server.delayMs = server.posts < attempt ? 600_000 : 0
+      if (server.posts === attempt) writer.exec("BEGIN IMMEDIATE")
+    }
+    const request = { ...orderTo(server).request, hidesResponse }
+    const second = { afterMs: 50, withinMs: 60_000, hearsBoth: false, request }
+
+    await primary.send(KEY, attempt === 1 ? request : { ...request, second }, () => {
+      for (const pid of newWorkers()) process.kill(pid, "SIGKILL")
+      writer.exec("ROLLBACK")
+    })
+
+    const key = { ...KEY, attempt }
+    expect(courier(at, null).kept()).toMatchObject([
+      { key, exchange: { response: { status: 200 } } },
+    ])
+    const { sealed } = writer.prepare("SELECT sealed FROM attempt WHERE sealed NOT NULL").get()!
+    const context = responseEncryptionContext(key, hidesResponse)
+    expect(() => identity.open(sealed as Uint8Array, context)).not.toThrow()
   },
 )
 
