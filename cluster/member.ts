@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto"
 
+import { fetchFor } from "../packages/adapters/src/fetch.ts"
 import { isQuorateError, joinCluster, openSession } from "../src/index.ts"
 import type { ClusterStatus, Session, Token } from "../src/index.ts"
 import { visit } from "../test/process/cli/person.ts"
@@ -150,7 +151,7 @@ async function perform(command: Command): Promise<Answers[keyof Answers]> {
     case "get":
       return get(session, command)
     case "fetch": {
-      const response = await session.fetch(command.url)
+      const response = await fetchFor(session, command.url)(command.url)
       await response.body?.cancel()
       return { status: response.status }
     }

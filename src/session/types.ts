@@ -167,8 +167,8 @@ export interface Session {
   subscribe(this: void, listener: (event: SessionEvent) => void): () => void
   /**
    * Like `fetch`, but adds the access token. After a 401 it retries with a newer token, provided
-   * that the request body can be read again. Set the option `origins`, or any URL gets the token.
-   * It can be passed on unbound.
+   * that the request body can be read again. It needs the option `origins`, and can be passed on
+   * unbound.
    *
    * @throws the errors of {@link getToken}, which after a 401 have that `response`; QuorateError
    *   `USAGE` for an origin that isn't in `origins`.

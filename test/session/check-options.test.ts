@@ -24,6 +24,14 @@ test("a call that the cache answers warns once about an invalid option and an un
   expect(await codeOf(call({ signal: new AbortController() }))).toBe("INVALID_OPTIONS")
 })
 
+test("without `origins`, neither the session nor its views send the token", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as, { origins: undefined })
+
+  for (const view of [session, session.for({})])
+    expect(await codeOf(view.fetch(as.userinfoEndpoint))).toBe("USAGE")
+})
+
 test("`origins` applies to the session and to its views, and an error after a 401 has the response", async () => {
   const as = await server()
   const { refreshToken, session } = await loggedIn(as, { origins: [as.issuer] })

@@ -48,7 +48,7 @@ export async function loggedIn(
 ): Promise<{ session: Session; profile: string; refreshToken: string }> {
   const profile = options.profile ?? directory()
   const provider = { issuer: as.issuer, clientId: as.clientId }
-  const session = await open({ provider, ...options, profile })
+  const session = await open({ provider, origins: [as.issuer], ...options, profile })
   const refreshToken = await login(as, session)
   return { session, profile, refreshToken }
 }

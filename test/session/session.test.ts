@@ -94,7 +94,7 @@ test.for([true, false])("`fetch` works without its session (waitForMember: %s)",
   const { profile, session } = await loggedIn(as)
   await session.close()
 
-  const { fetch: given } = await open({ profile, waitForMember: waits })
+  const { fetch: given } = await open({ profile, origins: [as.issuer], waitForMember: waits })
 
   expect((await given(as.userinfoEndpoint)).status).toBe(200)
 })

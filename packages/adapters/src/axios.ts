@@ -8,7 +8,6 @@ import type {
   AxiosInstance,
   AxiosRequestHeaders,
   AxiosResponse,
-  AxiosStatic,
   InternalAxiosRequestConfig,
 } from "axios"
 
@@ -20,29 +19,21 @@ import {
 } from "#http/authorization"
 import { type Endpoint, endpointOf, PAGE_ORIGIN } from "#http/endpoint-pauses"
 import { isReadOnce } from "#http/fetch"
+import { ANY_HTTPS_ORIGIN, includesOrigin } from "#http/origins"
 import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
 import { oldPackageError, quote, usageError } from "#base/errors"
 import type { Session } from "#api/types"
 
 export interface AttachOptions {
   /**
-   * The origins that receive the token, such as `https://api.example.com`. Paths are ignored.
+   * The origins that receive the token, such as `https://api.example.com`. Paths are ignored. The
+   * entry `https://*` stands for every HTTPS origin.
    *
-   * @defaultValue the origin of the instance's `baseURL`. With neither `origins` nor `baseURL`,
-   * every host receives the token; that is deprecated, and prints a warning.
+   * @defaultValue the origin of the instance's `baseURL`. Without one, requests fail with `USAGE`
    */
   readonly origins?: readonly (string | URL)[] | undefined
 }
 
-/**
- * @deprecated The global `axios` can call any host, and each would receive the token. List the
- * intended hosts: `{ origins: ["https://api.example.com"] }`.
- */
-export function attachSession(
-  instance: AxiosStatic,
-  session: Pick<Session, "getToken">,
-  options?: { readonly origins?: undefined },
-): () => void
 /**
  * Makes `instance` send the session's token to `options.origins`, or to the origin of its
  * `baseURL`. Call this before you add response interceptors, so that they see only one response for
@@ -54,15 +45,9 @@ export function attachSession(
 export function attachSession(
   instance: AxiosInstance,
   session: Pick<Session, "getToken">,
-  options?: AttachOptions,
-): () => void
-export function attachSession(
-  instance: AxiosInstance,
-  session: Pick<Session, "getToken">,
   { origins }: AttachOptions = {},
 ): () => void {
   const given = origins === undefined ? null : originsFrom(origins)
-  let isWarned = false
   const { request, response } = instance.interceptors
   const rejected = new RejectedTokens(session)
   /**
@@ -74,15 +59,11 @@ export function attachSession(
     const { headers } = config
     if (!("set" in headers)) throw oldPackageError("axios", "1")
     // The request's own `baseURL` doesn't count, because it may lead anywhere.
-    const { baseURL } = instance.defaults
-    const known = given ?? (baseURL === undefined ? null : new Set([originOf(baseURL)]))
-    if (known === null && !isWarned) {
-      isWarned = true
-      warnOfEveryHost()
-    }
-    if (known !== null && !known.has(originOf(instance.getUri(config)))) return config
+    const known = given ?? originsOfBase(instance.defaults.baseURL)
+    if (!includesOrigin(known, originOf(instance.getUri(config)))) return config
     const token = await session.getToken(waitOf(config))
     sign(instance, config, token)
+    keepTokenWithin(known, config)
     signed.set(headers, token)
     return config
   })
@@ -170,11 +151,33 @@ function pairsOf(headers: AxiosResponse["headers"]): readonly (readonly [string,
   return Object.entries(headers).map(([name, value]) => [name, String(value)] as const)
 }
 
-function originOf(url: string): string | undefined {
-  return URL.parse(url, PAGE_ORIGIN)?.origin
+/** In Node, axios would pass the token on with a redirect to a subdomain. */
+function keepTokenWithin(origins: ReadonlySet<string>, config: InternalAxiosRequestConfig): void {
+  const { beforeRedirect } = config
+  config.beforeRedirect = (next, ...details) => {
+    const { headers, href } = next as { headers: Record<string, unknown>; href: string }
+    if (!includesOrigin(origins, originOf(href))) {
+      for (const name of Object.keys(headers))
+        if (/^(authorization|dpop)$/i.test(name)) delete headers[name]
+    }
+    beforeRedirect?.(next, ...details)
+  }
 }
 
-function originsFrom(given: readonly (string | URL)[]): ReadonlySet<string | undefined> {
+function originOf(url: string): string {
+  return URL.parse(url, PAGE_ORIGIN)?.origin ?? ""
+}
+
+function originsOfBase(baseURL: string | undefined): ReadonlySet<string> {
+  if (baseURL !== undefined) return new Set([originOf(baseURL)])
+  throw usageError(
+    "USAGE",
+    "no origin may get the access token, because the axios instance has no `baseURL`",
+    'name your API: `attachSession(instance, session, { origins: ["https://api.example.com"] })`',
+  )
+}
+
+function originsFrom(given: readonly (string | URL)[]): ReadonlySet<string> {
   const origins = new Set(given.map(checkedOrigin))
   const { location } = globalThis as { readonly location?: { readonly origin: string } }
   if (location !== undefined && origins.has(location.origin)) origins.add(PAGE_ORIGIN)
@@ -182,21 +185,11 @@ function originsFrom(given: readonly (string | URL)[]): ReadonlySet<string | und
 }
 
 function checkedOrigin(given: string | URL): string {
+  if (given === ANY_HTTPS_ORIGIN) return given
   const url = URL.parse(String(given))
   if (url?.protocol === "https:" || url?.protocol === "http:") return url.origin
   const message = `origins: ${quote(String(given))} is not an origin; use the form https://api.example.com`
   throw usageError("INVALID_OPTIONS", message)
-}
-
-/** Warns once for each instance. Web pages can't print such warnings. */
-function warnOfEveryHost(): void {
-  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> }
-  process?.emitWarning?.(
-    "an axios instance without baseURL sends the access token to every host that " +
-      "it calls, which is deprecated; list the allowed origins: " +
-      'attachSession(instance, session, { origins: ["https://api.example.com"] })',
-    { type: "QuorateWarning", code: "QUORATE_AXIOS_ORIGINS" },
-  )
 }
 
 /** If a request is cancelled, it stops waiting for a token. */

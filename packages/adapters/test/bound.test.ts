@@ -82,9 +82,9 @@ interface BoundLogin {
   readonly posts: () => number
 }
 
-async function boundLogin(): Promise<BoundLogin> {
+async function boundLogin(origins?: readonly string[]): Promise<BoundLogin> {
   const as = await server({ dpop: true })
-  const { profile, session } = await loggedIn(as)
+  const { profile, session } = await loggedIn(as, { origins })
   let page = ""
   const login = session.login({ way: "browser", dpop: true, openBrowser: (url) => (page = url) })
   await soon(() => expect(page).not.toBe(""))
@@ -95,7 +95,7 @@ async function boundLogin(): Promise<BoundLogin> {
 
 test("each request to an API has a proof of its own, and a new nonce costs no refresh", async () => {
   const target = await api()
-  const { posts, session } = await boundLogin()
+  const { posts, session } = await boundLogin([target.url])
   const client = axios.create({ baseURL: target.url })
   attachSession(client, session)
 

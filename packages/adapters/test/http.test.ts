@@ -2,7 +2,7 @@
 
 import { Readable } from "node:stream"
 
-import axios from "axios"
+import axios, { type AxiosAdapter } from "axios"
 import { expect, test, vi } from "vitest"
 
 import { attachSession } from "../src/axios.ts"
@@ -16,9 +16,11 @@ import {
 import { loggedIn, server } from "../../../test/session/profiles.ts"
 import { api } from "./api.ts"
 
+const OK = { data: null, headers: {}, status: 200, statusText: "OK" }
+
 test("the fetch adapter refreshes once for five rejected requests, and shows another origin no token", async () => {
   const as = await server()
-  const { session } = await loggedIn(as)
+  const { session } = await loggedIn(as, { origins: undefined })
   const target = await api()
   const send = fetchFor(session, target.url)
   target.refuse((await session.getToken()).accessToken)
@@ -39,8 +41,8 @@ test("the fetch adapter refreshes once for five rejected requests, and shows ano
 
 test("the fetch adapter does not resend a stream after a rejection, and the next request has a new token", async () => {
   const as = await server()
-  const { session } = await loggedIn(as)
   const target = await api()
+  const { session } = await loggedIn(as, { origins: [target.url] })
   const bodies = [() => new Blob(["once"]).stream(), () => Readable.from(["once"])]
 
   for (const body of bodies) {
@@ -129,25 +131,21 @@ test("the axios adapter shows no token to another origin that rejects the applic
   expect(as.counters().posts).toBe(0)
 })
 
-test("the axios adapter warns once if it has no baseURL, and obeys a list of origins", async () => {
+test("without a baseURL, the axios adapter sends nothing until origins are listed", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
   const [target, foreign] = [await api(), await api()]
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
   const [open, bounded] = [axios.create(), axios.create()]
   attachSession(open, session)
-  attachSession(bounded, session, { origins: [`${target.url}some/path`] })
+  attachSession(bounded, session, { origins: [`${target.url}some/path`, "https://*"] })
 
-  for (const { url } of [target, foreign]) expect((await open.get(url)).status).toBe(200)
-  const warnings = warn.mock.calls.map(([text]) => text)
-  warn.mockClear()
+  await expect(open.get(target.url)).rejects.toMatchObject({ code: "USAGE" })
+  expect(target.seen).toEqual([])
   expect((await bounded.get(target.url)).status).toBe(200)
   await expect(bounded.get(foreign.url)).rejects.toMatchObject({ status: 401 })
-  const later = warn.mock.calls.length
-  warn.mockRestore()
-
-  expect(warnings).toEqual([expect.stringMatching(/without baseURL .* origins: \[/)])
-  expect(later).toBe(0)
+  const adapter: AxiosAdapter = async (config) => ({ ...OK, config })
+  const { config } = await bounded.get("https://files.example", { adapter })
+  expect(config.headers.has("Authorization")).toBe(true)
   expect(() => attachSession(open, session, { origins: ["localhost:3000"] })).toThrow(
     'origins: "localhost:3000" is not an origin; use the form https://api.example.com',
   )
@@ -161,7 +159,7 @@ test("the axios adapter in a web page sends no token to an address like //other.
     baseURL: "/api",
     adapter: async (config) => {
       if (config.headers.has("Authorization")) sent.push(String(config.url))
-      return { config, data: null, headers: {}, status: 200, statusText: "OK" }
+      return { ...OK, config }
     },
   })
   attachSession(client, session)
@@ -174,11 +172,11 @@ test("the axios adapter in a web page sends no token to an address like //other.
 
 test("an adapter does not send the token along with a redirect to another origin", async () => {
   const as = await server()
-  const { session } = await loggedIn(as)
   const foreign = await api()
   const target = await api({
     answer: (_, response) => response.writeHead(302, { location: foreign.url }).end(),
   })
+  const { session } = await loggedIn(as, { origins: [target.url] })
   const instance = axios.create({ baseURL: target.url })
   attachSession(instance, session)
 
@@ -186,6 +184,30 @@ test("an adapter does not send the token along with a redirect to another origin
   await expect(instance.get("")).rejects.toMatchObject({ status: 401 })
 
   expect(new Set(foreign.seen.map(({ authorization }) => authorization))).toEqual(new Set([null]))
+})
+
+test("the axios adapter keeps the token in a redirect within its origin, but not to a subdomain", async () => {
+  const { session } = await loggedIn(await server())
+  const target = await api({
+    answer: ({ headers, url }, response) => {
+      const location = url === "/" ? "/moved" : `http://files.${headers.host}/`
+      response.writeHead(302, { location }).end()
+    },
+  })
+  const beforeRedirect = vi.fn<() => void>()
+  const instance = axios.create({
+    baseURL: target.url.replace("127.0.0.1", "api.localhost"),
+    lookup: async () => "127.0.0.1",
+    proxy: false,
+    beforeRedirect,
+  })
+  attachSession(instance, session)
+
+  await expect(instance.get("")).rejects.toMatchObject({ status: 401 })
+
+  const hasToken = target.seen.map(({ authorization }) => authorization !== null)
+  expect(hasToken.slice(0, 3)).toEqual([true, true, false])
+  expect(beforeRedirect).toHaveBeenCalled()
 })
 
 test("the Google adapter refreshes once for five rejected requests, and not for a 403", async () => {
@@ -222,8 +244,8 @@ test("the Google adapter refreshes once for five rejected requests, and not for 
 test("an API that rejects every token causes five refreshes for all clients together, not one per request", async () => {
   vi.stubEnv("QUORATE_REFRESHES_PER_MINUTE", "")
   const as = await server()
-  const { session } = await loggedIn(as)
   const target = await api({ answer: (_, response) => response.writeHead(401).end() })
+  const { session } = await loggedIn(as, { origins: [target.url] })
   const instance = axios.create({ baseURL: target.url })
   attachSession(instance, session)
   const google = new SessionAuthClient(session)
@@ -260,9 +282,9 @@ test.for(Object.entries(CLIENTS))(
   "%s: an endpoint that rejects a new token too causes no refresh at its next 401",
   async ([, clientOf]) => {
     const as = await server()
-    const { session } = await loggedIn(as)
     const { answer, play } = rejectingEndpoint()
     const { url } = await api({ answer })
+    const { session } = await loggedIn(as, { origins: [url] })
 
     expect(await play(clientOf(session, url), () => as.counters().posts)).toEqual(
       REFRESHES_WITH_PAUSE,

@@ -12,8 +12,11 @@ import { type Caller, callerTests, codeOf } from "../../../test/session/calls.ts
 import { directory, loggedIn } from "../../../test/session/profiles.ts"
 import { gatewayOf, served, type Served, soon } from "./gateways.ts"
 
-async function through({ gateway, secret }: Pick<Served, "gateway" | "secret">): Promise<Session> {
-  const session = await openSession({ cluster: { gateway: gateway.url, secret } })
+async function through(
+  { gateway, secret }: Pick<Served, "gateway" | "secret">,
+  origins?: readonly string[],
+): Promise<Session> {
+  const session = await openSession({ cluster: { gateway: gateway.url, secret }, origins })
   onTestFinished(() => session.close())
   return session
 }
@@ -33,7 +36,7 @@ describe("getToken through a gateway", () => {
 
 test("a gateway's client gets the member's events and status", async () => {
   const one = await served()
-  const session = await through(one)
+  const session = await through(one, [one.as.issuer])
   const events: SessionEvent[] = []
   session.subscribe((event) => events.push(event))
 

@@ -7,7 +7,7 @@
 import { isQuorateError, withErrorMessage } from "../../core/base/errors.ts"
 import { requestHeaders, type TokenToSend, wantsNewDpopProof } from "./authorization.ts"
 import { endpointOf, type EndpointPauses } from "./endpoint-pauses.ts"
-import { originGuard, type Origins } from "./origins.ts"
+import { checkOrigin, type Origins } from "./origins.ts"
 import { deservesLastAttempt, RejectedTokens, type AccessTokenSource } from "./rejected-tokens.ts"
 
 /**
@@ -22,9 +22,8 @@ export function fetchWith(
   pauses?: EndpointPauses,
 ): typeof fetch {
   const rejected = new RejectedTokens(session, pauses)
-  const checkOrigin = originGuard(origins)
   return async (input, init = {}) => {
-    checkOrigin(urlOf(input), init)
+    checkOrigin(origins, urlOf(input), init)
     const signal = init.signal ?? (input instanceof Request ? input.signal : undefined)
     const wait = signal === undefined ? {} : { signal }
     const canRepeat = canSendAgain(input, init)

@@ -26,7 +26,7 @@ test("an upload that cannot be sent again gets the API's own response, also when
   const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`
   const body = new Blob(["once"]).stream()
 
-  const response = await fetchWith({ getToken })(url, {
+  const response = await fetchWith({ getToken }, new Set([new URL(url).origin]))(url, {
     method: "POST",
     body,
     duplex: "half",
@@ -58,7 +58,10 @@ test.for([
   }
   const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`
 
-  const { status } = await fetchWith({ getToken })(new Request(url, { method: "POST", body: "b" }))
+  const { status } = await fetchWith(
+    { getToken },
+    new Set([new URL(url).origin]),
+  )(new Request(url, { method: "POST", body: "b" }))
 
   expect({ sent, status }).toEqual({ sent: story.sent, status: story.status })
 })
@@ -76,6 +79,6 @@ test.for(["invalid_token", "use_dpop_nonce"])(
     const getToken = async ({ rejected }: { readonly rejected?: string }) =>
       bound({ accessToken: rejected === undefined ? "old" : "new", tokenType: "DPoP" }, prover)
 
-    expect((await fetchWith({ getToken })(url)).status).toBe(200)
+    expect((await fetchWith({ getToken }, new Set([new URL(url).origin]))(url)).status).toBe(200)
   },
 )

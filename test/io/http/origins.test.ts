@@ -1,7 +1,9 @@
 // Where `session.fetch` sends the token. The global `fetch` is replaced, so no host is contacted.
 
-import { beforeEach, expect, onTestFinished, test, vi } from "vitest"
+import { beforeEach, expect, test, vi } from "vitest"
 
+import { fetchFor } from "../../../packages/adapters/src/fetch.ts"
+import { fetchWith } from "../../../src/io/http/fetch.ts"
 import { parseOrigins } from "../../../src/io/http/origins.ts"
 
 const API = "https://api.example"
@@ -9,8 +11,6 @@ const sent: string[] = []
 const session = { getToken: async () => ({ accessToken: "a", tokenType: "Bearer" }) }
 
 beforeEach(() => {
-  // Each warning is emitted once by a module.
-  vi.resetModules()
   sent.length = 0
   vi.stubGlobal("fetch", async (url: string | Request) => {
     sent.push(url instanceof Request ? url.url : url)
@@ -19,12 +19,8 @@ beforeEach(() => {
   return () => void vi.unstubAllGlobals()
 })
 
-async function fetchAndWarnings(origins?: readonly string[]) {
-  const { fetchWith } = await import("../../../src/io/http/fetch.ts")
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
-  onTestFinished(() => warn.mockRestore())
-  const codes = (): unknown[] => warn.mock.calls.map(([, options]) => options?.code)
-  return { codes, fetch: fetchWith(session, parseOrigins(origins)) }
+function fetchTo(origins?: readonly string[]): typeof fetch {
+  return fetchWith(session, parseOrigins(origins))
 }
 
 test.each([
@@ -34,7 +30,7 @@ test.each([
   "https://api.example@other.example/?secret",
   "/me",
 ])("with `origins`, %s is rejected before anything is sent", async (url) => {
-  const { fetch } = await fetchAndWarnings([API])
+  const fetch = fetchTo([API])
 
   await expect(fetch(url)).rejects.toMatchObject({
     code: "USAGE",
@@ -43,42 +39,52 @@ test.each([
   expect(sent).toEqual([])
 })
 
-test("the listed origins get the token without a warning", async () => {
-  const { codes, fetch } = await fetchAndWarnings([
-    "HTTPS://API.example:443/",
-    "http://lan.example",
-  ])
+test("the listed origins get the token", async () => {
+  const fetch = fetchTo(["HTTPS://API.example:443/", "http://lan.example"])
 
   await fetch(new Request(`${API}/me`))
   await fetch("http://lan.example/me")
 
-  expect([sent.length, codes()]).toEqual([2, []])
+  expect(sent).toHaveLength(2)
 })
 
-test("without `origins` every request is sent, with one warning for each kind of risk", async () => {
-  const { codes, fetch } = await fetchAndWarnings()
-
-  for (const path of ["a", "b"]) await fetch(`http://127.0.0.1:1/${path}`)
-  expect(codes()).toEqual([])
-  for (const url of [API, "http://lan.example", "http://other.example"]) await fetch(url)
-
-  expect([sent.length, codes()]).toEqual([5, ["QUORATE_SECOND_ORIGIN", "QUORATE_PLAIN_HTTP"]])
+test("without `origins` nothing is sent, and the error shows the line to add", async () => {
+  await expect(fetchTo()(`${API}/me?secret`)).rejects.toMatchObject({
+    code: "USAGE",
+    hint: expect.stringContaining(`\`origins: ["${API}"]\``),
+  })
+  expect(sent).toEqual([])
 })
 
-test("`fetchFor` has its own list, so its second origin causes no warning", async () => {
-  const { codes, fetch } = await fetchAndWarnings()
-  const { fetchFor } = await import("../../../packages/adapters/src/fetch.ts")
-  const origins = [API, "https://files.example"] as const
+test("`https://*` allows every HTTPS origin, and plain HTTP only where it is listed", async () => {
+  const fetch = fetchTo(["https://*", "http://lan.example"])
+  const allowed = [API, "https://files.example:8443", "http://lan.example"]
 
-  for (const url of origins) await fetchFor({ fetch }, ...origins)(url)
+  for (const url of [...allowed, "http://api.example", "http://127.0.0.1:1"])
+    await fetch(url).catch(() => {})
 
-  expect([sent.length, codes()]).toEqual([2, []])
+  expect(sent).toEqual(allowed)
+})
+
+test("`fetchFor` names origins for a session that has none, but can't add to a session's list", async () => {
+  const files = "https://files.example"
+
+  await fetchFor({ fetch: fetchTo() }, files)(files)
+  await expect(fetchFor({ fetch: fetchTo([API]) }, files)(files)).rejects.toThrow("may not get")
+
+  expect(sent).toEqual([files])
 })
 
 test.each(
-  [API, ["api.example"], [`${API}/v2`], ["https://*.example"], ["file:///"], [null]].map((one) => [
-    one,
-  ]),
+  [
+    API,
+    ["api.example"],
+    [`${API}/v2`],
+    ["https://*.example"],
+    ["http://*"],
+    ["file:///"],
+    [null],
+  ].map((one) => [one]),
 )("the option %j is invalid", (origins) =>
   expect(() => parseOrigins(origins)).toThrow("origins: must be a list"),
 )

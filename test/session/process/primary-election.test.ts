@@ -24,7 +24,7 @@ test("a second session in the same process is an IPC client, and can do everythi
   const as = await server()
   const profile = directory()
   const primary = await open({ profile, provider: { issuer: as.issuer, clientId: as.clientId } })
-  const ipcClient = await open({ profile })
+  const ipcClient = await open({ profile, origins: [as.issuer] })
 
   await login(as, ipcClient)
 
