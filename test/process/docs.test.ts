@@ -240,7 +240,8 @@ test("the first program of the manual logs a user in at its server, and prints t
   expect(first.stdout).toMatch(/http:\/\/127\.0\.0\.1:\d+\//)
   expect(first.stdout).toMatch(answers)
   expect(second.stdout).toMatch(new RegExp(`^${answers.source}`))
-  expect([first.stderr, second.stderr]).toEqual(["", ""])
+  expect(first.stderr).toMatch(/^(.*\[QUORATE_KEY_IN_FILE\].*\n\(Use .*\n)?$/)
+  expect(second.stderr).toBe("")
 })
 
 test("the quickstart forms a cluster of three, which refreshes after one member is killed", async () => {

@@ -305,7 +305,7 @@ export class DetachedRefreshWorker extends InlineRefreshWorker {
   #failed(cause: string): void {
     this.#failedUntilMs = this.#options.clock.nowMs() + RETRY_START_AFTER_MS
     this.#options.log?.info("cannot start a refresh worker; sending from this process", { cause })
-    // The fuse has its own warning, which names the remedy.
+    // An application that depends on the fuse has accepted this with `requireWorker: false`.
     if (this.#isClosed || dependsOnFuse()) return
     warnOnce(
       `The refresh worker failed to start (${cause}), so a crash during a refresh can lose the login. Check that the application may start its own executable, and that this runs without the variables of its launcher.`,

@@ -1,6 +1,6 @@
 /**
- * Finds out whether the way in which the application is packaged leaves it without a refresh worker
- * or a committer. Its author would otherwise learn that only from a user's crash.
+ * Finds out whether the way in which the application is packaged leaves it without a committer, or
+ * rules out a refresh worker. Its author would otherwise learn that only from a user's crash.
  */
 
 import { join } from "node:path"
@@ -13,17 +13,16 @@ import {
   refreshWorkerArguments,
 } from "../../member/refresh-worker/start-process.ts"
 
-const LOSES_LOGIN = "a crash during a refresh can lose the login"
 const BLOCKS = "after a crash during a refresh, other devices wait until it starts again"
 const CALL = 'Call runProgram() of "quorate/program" first in the main file'
 
 /** Returns what is missing, with its consequence and remedy. Null if nothing is. */
 export function packagingProblem(): string | null {
   const worker = refreshWorkerArguments()
-  if (isMacStore()) return `The Mac App Store's sandbox forbids a refresh worker, so ${LOSES_LOGIN}`
-  if (worker === null) return `This executable has no refresh worker, so ${LOSES_LOGIN}. ${CALL}`
-  if (dependsOnFuse())
-    return `With Electron's runAsNode fuse off, as Forge packages it, this application has no refresh worker, so ${LOSES_LOGIN}. ${CALL}, which must be an ES module`
+  if (isMacStore())
+    return `The Mac App Store's sandbox forbids a refresh worker, so a crash during a refresh can lose the login`
+  // Such an application has passed `requireWorker: false`, or is a witness.
+  if (worker === null || dependsOnFuse()) return null
   if (isAppImage()) return `An AppImage's files can vanish when it ends, so ${BLOCKS}`
   if (worker.includes(AS_REFRESH_WORKER)) return null
   return siblingProgramArgument(import.meta.url, "committer") === null

@@ -18,7 +18,13 @@ import {
 } from "../../core/oauth/provider.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
-import type { ClusterState, LogEntry, MemberId, TokenPair } from "../../core/refresh/types.ts"
+import type {
+  Capability,
+  ClusterState,
+  LogEntry,
+  MemberId,
+  TokenPair,
+} from "../../core/refresh/types.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
@@ -26,6 +32,7 @@ import { decodeAdmission } from "../../io/wire/admission.ts"
 import { decodeState } from "../../io/wire/entries.ts"
 import { FrameError } from "../../io/wire/errors.ts"
 import { decodeEntryWithoutSignature } from "../../io/wire/signed.ts"
+import { savedProfile } from "./profile.ts"
 import { chosenSettings, notInitialized, readRecord } from "./settings.ts"
 import { decryptCachedToken } from "./cached-token.ts"
 
@@ -159,6 +166,22 @@ export function onDisk(directory: Pick<ProfileDirectory, "stateDb">): SavedClust
     if (members.get(key) === entry.member) members.delete(key)
   }
   return { members: [...members.values()], epoch: newestPair(log)?.epoch ?? 0 }
+}
+
+/** Returns what this member may decrypt. Null if its log doesn't list it yet. */
+export function savedCapability(
+  directory: ProfileDirectory,
+  sealed: AtRestCipher,
+): Capability | null {
+  const key = savedProfile(directory, sealed)?.identity.memberKey
+  const isOwn = (id: MemberId): boolean => publicKeyFromMemberId(id) === key
+  const { entries, state } = savedLog(directory)
+  let capability = state?.members.find(({ id }) => isOwn(id))?.capability ?? null
+  for (const entry of entries) {
+    if (entry?.type === "admit" && isOwn(entry.member.id)) capability = entry.member.capability
+    if (entry?.type === "renounce" && isOwn(entry.member)) capability = "witness"
+  }
+  return capability
 }
 
 /** True if another device has admitted this one to its cluster. */

@@ -19,6 +19,8 @@ import {
 } from "../../../core/base/key-location.ts"
 import { awaitLazyImport } from "../../../core/base/late.ts"
 import type { KeyHolder, KeyOptions, UserPromptOptions } from "../../../core/ports/key-holder.ts"
+import { isCommandProcess } from "../../http/proxy.ts"
+import { warnOnce } from "../../http/warn-once.ts"
 import { openHeldKey, sealHeldKey } from "./held-key.ts"
 import { createKeyFile, readKeyFile, writeOnce } from "./key-file.ts"
 import type * as Keychain from "./keychain.ts"
@@ -129,10 +131,17 @@ export async function createKey(
     const sealed = await sealHeldKey(wanted, key, options)
     kept = sealed && [Buffer.from(sealed).toString("base64"), `held:${wanted.name}`]
   } else kept = await storeInKeychain(key, wanted, options)
-  if (kept === null) return createKeyFile(directory.keyFile)
+  if (kept === null) {
+    // The CLI says itself where the key is.
+    if (!isCommandProcess()) warnOnce(KEY_IN_FILE, "QUORATE_KEY_IN_FILE")
+    return createKeyFile(directory.keyFile)
+  }
   writeOnce(directory.keychainFile, Buffer.from([...kept, ""].join("\n")))
   return key
 }
+
+const KEY_IN_FILE =
+  "No keychain can be used on this machine, so the new profile keeps its key in a file. A copy of the profile's folder gives access to the login."
 
 /**
  * The entry (a name in the keychain, or what the application's `seal` returned) and its location.
