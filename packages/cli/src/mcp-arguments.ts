@@ -253,9 +253,10 @@ function headersOf({
 function expanded(text: string): string {
   return text.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => {
     const value = process.env[name]
-    if (value === undefined)
-      throw cliUsageError(`the environment has no ${name}, but an argument uses it`)
-    return value
+    if (value !== undefined) return value
+    // Anything but short words in capitals may be the secret itself.
+    const shown = /^[A-Z\d]{1,12}(?:_[A-Z\d]{1,12})*$/.test(name) ? name : "such variable"
+    throw cliUsageError(`the environment has no ${shown}, but an argument uses it as \${...}`)
   })
 }
 

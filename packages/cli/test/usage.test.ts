@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest"
 
+import type { QuorateError } from "../../../src/core/base/errors.ts"
 import { Output } from "../src/terminal/output.ts"
 import { runProgram } from "../src/command-line.ts"
 
@@ -23,6 +24,30 @@ test("an error about the command line does not repeat a token, even one that beg
     await expect(runWith(...argv)).rejects.toThrow(/^unknown option$/)
   }
 })
+
+const SECRET = "Zq8vTail4KxW2mN7pR"
+const MCP = ["mcp", "login", "http://127.0.0.1:1/mcp"]
+const CLIENT = ["--issuer", "http://127.0.0.1:1", "--client-id", "app"]
+const FOLDER = import.meta.dirname
+
+test.for([
+  [["refresh", "tokens.json", ...CLIENT, "--client-secret-file", SECRET], "the file cannot"],
+  [["status", "--store-file", `redis://:${SECRET}@127.0.0.1:1`], "--store-file: the file cannot"],
+  [["status", "--store-file", `${FOLDER}/${SECRET}/${SECRET}`], `the file under ${FOLDER} cannot`],
+  [["gateway", "--tls-cert", import.meta.filename, "--tls-key", SECRET], "--tls-key: the file"],
+  [[...MCP, "--header-file", `Authorization: Bearer ${SECRET}`], "--header-file: the file"],
+  [[...MCP, "--header", `Authorization: Bearer \${${SECRET}}`], "has no such variable"],
+] as const)(
+  "an error does not repeat a secret that stands for its place: %#",
+  async ([argv, text]) => {
+    const { hint, message } = (await runWith(...argv).catch(
+      (error: unknown) => error,
+    )) as QuorateError
+
+    expect(message).toContain(text)
+    expect(`${message} ${hint}`).not.toContain(SECRET)
+  },
+)
 
 test("an error about an unknown option names the option without its value", async () => {
   await expect(runWith("token", "--mint-ttl=secret")).rejects.toThrow(

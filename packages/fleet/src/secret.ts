@@ -9,6 +9,7 @@ import { isAbsolute } from "node:path"
 
 import { errorCodeOrNull, type QuorateError, storeError } from "#base/errors"
 import { readWithin } from "#files/read-within"
+import { secretFileName } from "#files/secret-file-name"
 
 /** `env:NAME`, `file:/absolute/path` or `command:/absolute/path`. */
 export type FleetKey = `env:${string}` | `file:${string}` | `command:${string}`
@@ -70,10 +71,17 @@ function outputOf(key: FleetKey, path: string): Promise<string> {
   })
 }
 
+/** A place that doesn't exist isn't named, because it may be the key itself. */
+function placeName(key: FleetKey): string {
+  const value = key.slice(key.indexOf(":") + 1)
+  if (!key.startsWith("env:")) return secretFileName(value)
+  return process.env[value] === undefined ? "the variable that `key` names" : value
+}
+
 function fleetKeyUnusable(key: FleetKey, what: string): QuorateError {
   return storeError(
     "KEY_UNUSABLE",
-    `the fleet's key ${key} ${what}`,
+    `the fleet's key: ${placeName(key)} ${what}`,
     "generate one with `openssl rand -base64 32`, and give all processes the same key",
   )
 }

@@ -65,13 +65,19 @@ test.runIf(isPosix)("a fleet's key can come from a program", async () => {
   expect(Buffer.from(await readFleetKey(`command:${directory}/ask`))).toEqual(KEY)
 })
 
-test("an error about a fleet's key names the place of the key, and never contains the key", async () => {
+test("an error about a fleet's key names only as much of its place as exists", async () => {
   vi.stubEnv("SHORT", "c2hvcnQ=")
   onTestFinished(() => void vi.unstubAllEnvs())
+  const folder = import.meta.dirname
 
-  for (const place of ["env:SHORT", "env:ABSENT", "file:/absent/key", "command:/absent"] as const) {
+  for (const [place, name] of [
+    ["env:SHORT", "SHORT does not contain"],
+    ["env:c2hvcnQ", "the variable that `key` names is not set"],
+    [`file:${folder}/c2hvcnQ/c2hvcnQ=`, `the file under ${folder} cannot be read`],
+    ["command:/c2hvcnQ=", "the file has failed (ENOENT)"],
+  ] as const) {
     const error = await readFleetKey(place).catch((reason: unknown) => reason)
-    expect(error).toMatchObject({ code: "KEY_UNUSABLE", message: expect.stringContaining(place) })
-    expect(String(error)).not.toContain("c2hvcnQ=")
+    expect(error).toMatchObject({ code: "KEY_UNUSABLE", message: expect.stringContaining(name) })
+    expect(String(error)).not.toContain("c2hvcnQ")
   }
 })

@@ -13,6 +13,7 @@ import { tryOrNull, errorCodeOrNull, QuorateError, usageError } from "#base/erro
 import { isLoopback } from "#oauth/loopback"
 import { fileVersion } from "#files/file-version"
 import { readWithin } from "#files/read-within"
+import { secretFileName } from "#files/secret-file-name"
 import { listenAt, refuseForeignSocket, socketName } from "#internal/io/machine/ipc/socket-file"
 
 export type ListenAddress =
@@ -66,7 +67,7 @@ export function refuseClearText(address: ListenAddress, tls: Tls | null): void {
  */
 export function readTls(certFile: string, keyFile: string): Tls {
   let version = fileVersion(certFile, keyFile)
-  const [cert, key] = [pem(certFile), pem(keyFile)]
+  const [cert, key] = [pem("--tls-cert", certFile), pem("--tls-key", keyFile)]
   const checks = [
     [{ cert }, `${certFile} holds no certificate (PEM)`],
     [{ key }, `${keyFile} holds no private key (PEM, without a password)`],
@@ -87,12 +88,12 @@ export function readTls(certFile: string, keyFile: string): Tls {
   }
 }
 
-function pem(file: string): Buffer {
+function pem(option: string, file: string): Buffer {
   try {
     const bytes = readWithin(file, PEM_BYTES_MAX)
     if (bytes !== null) return bytes
   } catch (error) {
-    const message = `${file} cannot be read (${errorCodeOrNull(error) ?? "unknown"})`
+    const message = `${option}: ${secretFileName(file)} cannot be read (${errorCodeOrNull(error) ?? "unknown"})`
     throw usageError("USAGE", message)
   }
   throw usageError("USAGE", `${file} is too long for a certificate or a key`)

@@ -63,7 +63,9 @@ test("an unusable certificate of the gateway is rejected with the reason, and no
   const key = file("key.pem", one.key)
 
   expect(readTls(cert, key).cert.toString()).toBe(one.cert)
-  expect(() => readTls(join(at, "none.pem"), key)).toThrow(/none\.pem cannot be read \(ENOENT\)$/)
+  expect(() => readTls(join(at, "none.pem"), key)).toThrow(
+    `--tls-cert: the file under ${at} cannot be read (ENOENT)`,
+  )
   expect(() => readTls(key, key)).toThrow(/key\.pem holds no certificate \(PEM\)$/)
   expect(() => readTls(cert, cert)).toThrow(/cert\.pem holds no private key/)
   expect(() => readTls(cert, file("other.pem", other.key))).toThrow(

@@ -5,20 +5,19 @@
 
 import { quote } from "./errors.ts"
 
-/** The scheme, the user part as URL parsers find it, and the rest. */
-const PARTS = /^([^/?]*\/\/)?([^/?]*@)?(.*)$/s
-/** An unescaped `/` or `?` in a password makes it look like a port that isn't a number. */
-const CUT_PASSWORD = /^([^/?]*\/\/)[^/?[]*:(?!\d*(?:[/?#]|$))[^/?]*[/?].*@/s
+/** The scheme, all up to the last `@`, and the rest. */
+const PARTS = /^([^/?@]*:\/\/)?(.*@)?(.*)$/s
 
 /**
- * Replaces the query with `?...` and the user part with `...@`. Every URL that a user gave passes
- * through here on its way to an output. Also takes a text that isn't a valid URL.
+ * Replaces the query with `?...`, and all before the last `@` with `...`. An unescaped `/` or `?` in
+ * a password would make URL parsers take the rest of it for a path or a query. Every URL that a user
+ * gave passes through here on its way to an output. Also takes a text that isn't a valid URL.
  */
 export function shownUrl(url: string): string {
-  const [, before] = CUT_PASSWORD.exec(url) ?? []
-  if (before !== undefined) return `${before}...`
-  const [, scheme = "", user, rest = ""] = PARTS.exec(url) ?? []
-  return `${scheme}${user === undefined ? "" : "...@"}${rest.replace(/\?.*/s, "?...")}`
+  const [, scheme = "", user = "", rest = ""] = PARTS.exec(url) ?? []
+  // What follows that `@` may be the rest of a query.
+  if (user.includes("?")) return `${scheme}...`
+  return `${scheme}${user === "" ? "" : "...@"}${rest.replace(/\?.*/s, "?...")}`
 }
 
 export function quoteUrl(url: string): string {

@@ -4,16 +4,19 @@ import { hasHiddenPart, shownIfUrl, shownUrl } from "../../../src/core/base/show
 
 test.for([
   ["https://host.example/path?key=secret#part", "https://host.example/path?..."],
-  ["https://host.example:8443?mail=a@b&key=secret", "https://host.example:8443?..."],
-  ["https://[::1]:8443/a@b?key=secret", "https://[::1]:8443/a@b?..."],
+  ["https://host.example:8443?mail=a@b&key=secret", "https://..."],
+  ["https://[::1]:8443/a@b?key=secret", "https://...@b?..."],
   ["https://secret@host.example/path", "https://...@host.example/path"],
   ["https://:secret@host.example/path?secret", "https://...@host.example/path?..."],
   ["https://me:sec@ret@host.example", "https://...@host.example"],
   ["https://me:sec#ret@host.example", "https://...@host.example"],
-  ["https://me:sec/ret@host.example/path", "https://..."],
-  ["https://me:se@c/ret@host.example/path", "https://..."],
-  ["https://me@corp.example:sec/ret@host.example/path", "https://..."],
-  ["https://secret@host.example:8443/@scope", "https://...@host.example:8443/@scope"],
+  ["https://me:sec/ret@host.example/path", "https://...@host.example/path"],
+  ["https://me:se@c/ret@host.example/path", "https://...@host.example/path"],
+  ["https://me@corp.example:sec/ret@host.example/path", "https://...@host.example/path"],
+  ["https://me:/secret@host.example", "https://...@host.example"],
+  ["https://me:71/secret@host.example", "https://...@host.example"],
+  ["https://sec/ret/@host.example", "https://...@host.example"],
+  ["https://secret@host.example:8443/@scope", "https://...@scope"],
   ["https://me:sec?ret@host.example/path", "https://..."],
   ["me:secret@host.example/path?secret", "...@host.example/path?..."],
 ] as const)("%s is shown as %s", ([url, shown]) => {
@@ -23,7 +26,7 @@ test.for([
   expect(hasHiddenPart(shown)).toBe(true)
 })
 
-test.for(["https://host.example:8443/@scope/server", "http://[::1]/mcp", "urn:example:api"])(
+test.for(["https://host.example:8443/scope/server", "http://[::1]/mcp", "urn:example:api"])(
   "%s is shown whole",
   (url) => expect(shownUrl(url)).toBe(url),
 )
