@@ -101,6 +101,7 @@ export function buildCommandParser(
 ): Command {
   const program = new Command("quorate").hook("preAction", (_, action) => {
     refuseShownUrls(action)
+    refuseContentAsFile(action)
     trimUrls(action)
   })
   let command = ""
@@ -224,6 +225,12 @@ function refuseShownUrls(command: Command): void {
     "a URL has `...` in place of its query or user part, which quorate doesn't print",
     "use the whole URL, as in your program's configuration",
   )
+}
+
+/** Errors show the path of a token file, so its content or a URL must not get that far. */
+function refuseContentAsFile({ args: [file = ""], registeredArguments: [first] }: Command): void {
+  if (first?.name() === "file" && /\{\s*"|\n|:\/\//.test(file))
+    throw cliUsageError("FILE must be the path of a file, not its content or a URL")
 }
 
 /** A URL that is pasted between quotes often brings a space or a line break along. */

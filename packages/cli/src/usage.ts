@@ -88,6 +88,11 @@ function missingArgument(message: string): string {
   return `${name.toUpperCase()} is missing`
 }
 
+/** Returns a plain or short word as it is. Any other value may be a token, and becomes `...`. */
+export function shownWord(word: string): string {
+  return /^(?:[A-Za-z][A-Za-z -]{0,31}|.{0,8})$/s.test(word) ? word : "..."
+}
+
 /** Only short plain words are repeated. Any other value may be a token. */
 function unknownCommand(message: string): string {
   return /^unknown command '[A-Za-z][A-Za-z-]{0,31}'$/.test(message) ? message : "unknown command"

@@ -35,6 +35,7 @@ test.each([
 
 test.each([
   ["z6Mk", /^no device matches "z6Mk"$/],
+  ["Zq8vTail4KxW2mN7pR", /^no device matches "\.\.\."$/],
   ["des", /^no device matches "des"$/],
   ["", /^no device matches ""$/],
   ["laptop", /^"laptop" is this device itself$/],

@@ -37,17 +37,18 @@ test.for([
   [["gateway", "--tls-cert", import.meta.filename, "--tls-key", SECRET], "--tls-key: the file"],
   [[...MCP, "--header-file", `Authorization: Bearer ${SECRET}`], "--header-file: the file"],
   [[...MCP, "--header", `Authorization: Bearer \${${SECRET}}`], "has no such variable"],
-] as const)(
-  "an error does not repeat a secret that stands for its place: %#",
-  async ([argv, text]) => {
-    const { hint, message } = (await runWith(...argv).catch(
-      (error: unknown) => error,
-    )) as QuorateError
+  [["refresh", JSON.stringify({ refresh_token: SECRET }), ...CLIENT], "FILE must be the path"],
+  [["adopt", `https://me:${SECRET}@127.0.0.1:1`], "FILE must be the path"],
+  [["mcp", "status", SECRET], "must be an http(s) URL"],
+  [["set", SECRET, "1"], "no setting called ..."],
+] as const)("an error does not repeat a secret in the wrong place: %#", async ([argv, text]) => {
+  const { hint, message } = (await runWith(...argv).catch(
+    (error: unknown) => error,
+  )) as QuorateError
 
-    expect(message).toContain(text)
-    expect(`${message} ${hint}`).not.toContain(SECRET)
-  },
-)
+  expect(message).toContain(text)
+  expect(`${message} ${hint}`).not.toContain(SECRET)
+})
 
 test("an error about an unknown option names the option without its value", async () => {
   await expect(runWith("token", "--mint-ttl=secret")).rejects.toThrow(
