@@ -21,7 +21,8 @@ import { type Endpoint, endpointOf, PAGE_ORIGIN } from "#http/endpoint-pauses"
 import { isReadOnce } from "#http/fetch"
 import { ANY_HTTPS_ORIGIN, includesOrigin } from "#http/origins"
 import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
-import { oldPackageError, quote, usageError } from "#base/errors"
+import { oldPackageError, usageError } from "#base/errors"
+import { quoteUrl } from "#base/shown-url"
 import type { Session } from "#api/types"
 
 export interface AttachOptions {
@@ -188,7 +189,7 @@ function checkedOrigin(given: string | URL): string {
   if (given === ANY_HTTPS_ORIGIN) return given
   const url = URL.parse(String(given))
   if (url?.protocol === "https:" || url?.protocol === "http:") return url.origin
-  const message = `origins: ${quote(String(given))} is not an origin; use the form https://api.example.com`
+  const message = `origins: ${quoteUrl(String(given))} is not an origin; use the form https://api.example.com`
   throw usageError("INVALID_OPTIONS", message)
 }
 

@@ -146,8 +146,8 @@ test("without a baseURL, the axios adapter sends nothing until origins are liste
   const adapter: AxiosAdapter = async (config) => ({ ...OK, config })
   const { config } = await bounded.get("https://files.example", { adapter })
   expect(config.headers.has("Authorization")).toBe(true)
-  expect(() => attachSession(open, session, { origins: ["localhost:3000"] })).toThrow(
-    'origins: "localhost:3000" is not an origin; use the form https://api.example.com',
+  expect(() => attachSession(open, session, { origins: ["me:secret@localhost:3000"] })).toThrow(
+    'origins: "...@localhost:3000" is not an origin; use the form https://api.example.com',
   )
 })
 

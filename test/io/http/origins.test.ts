@@ -66,6 +66,14 @@ test("`https://*` allows every HTTPS origin, and plain HTTP only where it is lis
   expect(sent).toEqual(allowed)
 })
 
+test("`fetchFor` takes `https://*` too", async () => {
+  const fetch = vi.fn<typeof globalThis.fetch>()
+
+  for (const url of [API, "http://api.example"]) await fetchFor({ fetch }, "https://*")(url)
+
+  expect(fetch.mock.calls.map(([url]) => url)).toEqual([API])
+})
+
 test("`fetchFor` names origins for a session that has none, but can't add to a session's list", async () => {
   const files = "https://files.example"
 
