@@ -107,7 +107,8 @@ export class TokenStore {
     if (old === undefined || fresh === undefined) return
     // The latest answer counts, as in WSO2. An earlier successor that wasn't used yet stops
     // working.
-    if (this.#knobs.replayPolicy.type === "confirm" && old.successor !== null) {
+    const { type } = this.#knobs.replayPolicy
+    if ((type === "confirm" || type === "grace") && old.successor !== null) {
       this.#rows.delete(key("RefreshToken", old.successor))
       if (old.accessToken !== null) this.#rows.delete(key("AccessToken", old.accessToken))
     }

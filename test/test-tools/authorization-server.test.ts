@@ -148,7 +148,7 @@ test.each(["same", "new"] as const)(
   },
 )
 
-test("grace with a new pair: a second use gets another pair, and both pairs are valid", async () => {
+test("grace with a new pair: a second use gets another pair, which replaces the first one", async () => {
   const server = await start({
     replayPolicy: { type: "grace", windowSeconds: 30, answers: "new" },
   })
@@ -158,7 +158,8 @@ test("grace with a new pair: a second use gets another pair, and both pairs are 
   const second = await refresh(server, minted.refresh_token)
 
   expect(next(first)).not.toBe(next(second))
-  expect([next(first), next(second)].map((token) => server.isAlive(token))).toEqual([true, true])
+  expect([next(first), next(second)].map((token) => server.isAlive(token))).toEqual([false, true])
+  expect((await refresh(server, next(first))).status).toBe(400)
 })
 
 test("confirm: the old refresh token works until its successor is used, and after that it ends the login", async () => {
