@@ -16,8 +16,11 @@ const HEADER_BYTES = 4
 export const FRAME_BYTES_MAX: number = PACKED_BYTES_MAX
 
 /** Makes a frame from packed bytes. @throws FrameError `too-long` */
-export function framePackedBytes(payload: Uint8Array): Uint8Array {
-  if (payload.length > FRAME_BYTES_MAX) throw new FrameError("too-long")
+export function framePackedBytes(
+  payload: Uint8Array,
+  bytesMax: number = FRAME_BYTES_MAX,
+): Uint8Array {
+  if (payload.length > bytesMax) throw new FrameError("too-long")
   const frame = new Uint8Array(HEADER_BYTES + payload.length)
   new DataView(frame.buffer).setUint32(0, payload.length)
   frame.set(payload, HEADER_BYTES)

@@ -11,6 +11,7 @@ import { secondSendTiming } from "../../core/refresh/planner/resend-rules.ts"
 import { isReplacedIn, type StoredState } from "../../core/refresh/state/stored-use.ts"
 import type {
   AttemptKey,
+  ClusterState,
   LogEntry,
   MemberId,
   RefreshLock,
@@ -36,6 +37,8 @@ export class Withdrawal {
   readonly #options: WithdrawalOptions
   /** That of this device's newest refresh lock. Null if it isn't known. */
   #order: Order | null = null
+  /** The first attempt of the order that brought the current pair, if its hedge may go on. */
+  #unfinished: AttemptKey | null = null
   /** The newest pair on the disk. The log may not have committed it yet. */
   #writtenPair: TokenPair | null = null
 
@@ -63,6 +66,7 @@ export class Withdrawal {
     const { self, stateMachine, worker } = this.#options
     const { state } = stateMachine
     const { epoch, pair, lock } = state
+    this.#endUnfinished(state)
     if (pair !== null && lock?.holder === self) this.#order = { pair, lock }
     const order = this.#order
     if (order === null) return
@@ -75,6 +79,22 @@ export class Withdrawal {
     // busy worker for a refresh, and wait too.
     if (!hasLoginEnded && !this.#hearsBoth && pair !== null)
       worker.abortReplaced?.(attemptKey(pair, NO_LOCK, 1))
+  }
+
+  /**
+   * A sole member's worker may ask for the newest pair long after the log got the first one. That
+   * ends with the login, or when a member that has joined since uses the first pair.
+   */
+  #endUnfinished({ epoch, lock, pair, proof }: ClusterState): void {
+    const { self, worker } = this.#options
+    const key = this.#unfinished
+    const isUsed = lock !== null && lock.holder !== self && lock.replaces === null
+    if (key !== null && (key.epoch < epoch || isUsed) && worker.sends(key) === null)
+      worker.fence?.(key)
+    this.#unfinished = null
+    if (pair?.by !== self || !pair.resent || pair.parent === null || proof?.lock == null) return
+    const sent = { ...pair, generation: pair.generation - 1, lineage: pair.parent }
+    if (this.#hearsBoth && !isUsed) this.#unfinished = attemptKey(sent, proof.lock, 1)
   }
 
   /**

@@ -85,7 +85,7 @@ describe("the holder of a refresh lock in doubt sends a second request", () => {
     expect(from(GRACE, { sentAtMs: null }, "resend")).toBe(lastResort)
     expect(from(GRACE, { sentAtMs: null })).toBeNull()
     // The refresh worker gave up only after the grace window had ended.
-    expect(from(GRACE, { sinceMs: 40_000 }, "resend")).toBe(lastResort)
+    expect(from(GRACE, { sinceMs: 46_000 }, "resend")).toBe(lastResort)
   })
 
   test.each([{ type: "strict" }, { type: "confirm" }, GRACE] as const)(
