@@ -1,5 +1,6 @@
 import { expect, test } from "vitest"
 
+import { Outage } from "../../cluster/simulate/scenario/outages.ts"
 import { beginDay, drawScenario } from "../../cluster/simulate/story/script.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 
@@ -20,4 +21,19 @@ test("a pair without the lock doesn't count as committed because the log has its
   day.record.restore(peer, backup, "detected")
 
   expect(day.record.pairs.living()).toBeUndefined()
+})
+
+// Found by seed 917000090.
+test("a pair counts as committed even if its only device has served it before the commit", async () => {
+  const outage = await Outage.before({ devices: 2, storage: "two vote" })
+  const { holder, home } = outage
+  await outage.fetchAlone("lock")
+  expect(home.record.pairs.newest).toMatchObject({ generation: 1 })
+
+  home.world.storage?.unreachableFrom.clear()
+  await outage.call(holder)
+  await home.until("the log has the pair", () => home.state(holder).pair?.generation === 2, 600_000)
+  await home.runFor(60_000)
+
+  expect(home.record.pairs.newest).toMatchObject({ generation: 2 })
 })
