@@ -117,8 +117,7 @@ export class LocalFallbackRefresh {
    */
   leaderChanged(leader: boolean, at: ClockReadings): void {
     this.#sinceMs = leader ? null : at.now
-    this.#questionsAsked = 0
-    this.#nextAskMs = -Infinity
+    this.askNow()
     if (!leader) return
     this.#failures = 0
     this.#holdUntilMs = -Infinity
@@ -132,12 +131,13 @@ export class LocalFallbackRefresh {
     if (this.#sinceMs !== null) this.#sinceMs = -Infinity
   }
 
-  /**
-   * Resets the backoff between polls, because a caller needs a token now or another member may have
-   * a newer pair.
-   */
+  /** A caller needs a token, which ends the longer pauses between polls. */
   askSoon(): void {
-    if (this.#questionsAsked <= ASKS_BEFORE_LONGER_PAUSES) return
+    if (this.#questionsAsked > ASKS_BEFORE_LONGER_PAUSES) this.askNow()
+  }
+
+  /** Resets the backoff between polls, because another member may have a newer pair. */
+  askNow(): void {
     this.#questionsAsked = 0
     this.#nextAskMs = -Infinity
   }
