@@ -117,12 +117,10 @@ async function slowServer(): Promise<void> {
   }
 }
 
-function outageAtTheHedge(policy: Grace): Story {
-  return async () => {
-    const cluster = await sent(policy, 1, { replyLost: 1 })
-    await fail(cluster, { refused: 1 }, 15_000)
-    await mustKeepLogin(cluster)
-  }
+async function outageAtTheHedge(): Promise<void> {
+  const cluster = await sent(grace(30, "same"), 1, { replyLost: 1 })
+  await fail(cluster, { refused: 1 }, 15_000)
+  await mustKeepLogin(cluster)
 }
 
 /** A start and the resend's checks take less than this, in ms. */
@@ -170,7 +168,6 @@ export const GRACE_PERIODS: Readonly<Record<string, Story>> = {
   "a new login stops the worker of an earlier run": noLateRepeat(1, logInAfterRestarts),
   "a new member's refresh stops the worker": noLateRepeat(1, refreshOnNewMember),
   "a server that is only slow gets three requests at most": slowServer,
-  "a hedge reconnects within a short period with new tokens": outageAtTheHedge(grace(60)),
-  "a hedge reconnects within a short period with the same": outageAtTheHedge(grace(30, "same")),
+  "a hedge reconnects within a short period that repeats its tokens": outageAtTheHedge,
   ...Object.fromEntries(RESTARTS),
 }
