@@ -157,7 +157,7 @@ spec:
             - name: QUORATE_STORE
               valueFrom:
                 secretKeyRef: { name: quorate, key: store }
-            # Keeps the answer to a refresh when the container is killed.
+            # This volume outlives the container, so a response is kept when the container restarts.
             - { name: QUORATE_SPOOL, value: /spool/quorate }
           ports:
             - containerPort: 7867

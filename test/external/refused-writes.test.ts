@@ -215,5 +215,5 @@ test("a command that is stopped with the only copy says what it waits for, and w
   await vi.waitFor(() => expect(waits()).toBe(2), 30_000)
   running.process.kill("SIGTERM")
 
-  expect((await running.ended).stderr).toMatch(/is discarding the only copy .*OOM.*QUORATE_SPOOL/)
+  expect((await running.ended).stderr).toMatch(/leaves the only copy .* in the spool.*OOM/)
 })

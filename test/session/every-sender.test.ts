@@ -43,7 +43,7 @@ async function inSession(tokenEndpoint: string, courier: "inline" | "process"): 
   return () => renew().finally(() => expect(session.status().courier).toBe(courier))
 }
 
-async function inFleet(tokenEndpoint: string, spool: string | undefined): Promise<Renew> {
+async function inFleet(tokenEndpoint: string, spool?: false): Promise<Renew> {
   const cluster = { redis: "redis://127.0.0.1:1", spool }
   const options = { cluster, key: "env:NOT_READ", provider: { tokenEndpoint, clientId: "app" } }
   const settings = parseFleetOptions(options, true)
@@ -69,8 +69,8 @@ function inFile(tokenEndpoint: string, program: string): Renew {
 const REFRESHERS: Readonly<Record<string, (url: string) => Renew | Promise<Renew>>> = {
   "a session with its worker": (url) => inSession(url, "process"),
   "a session without a worker": (url) => inSession(url, "inline"),
-  "a fleet": (url) => inFleet(url, undefined),
-  "a fleet with a spool": (url) => inFleet(url, directory()),
+  "a fleet": (url) => inFleet(url),
+  "a fleet without a spool": (url) => inFleet(url, false),
   "refreshOnce with its sender": (url) => {
     let [saved, isCrashSafe] = [FIRST, false]
     const send = refreshOnce({ sender: true, onRefresh: (one) => (isCrashSafe = one.crashSafe) })

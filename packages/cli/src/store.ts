@@ -72,7 +72,7 @@ export function resolveFleetOptions(
     [store]: url,
     account,
     ...(prefix && { prefix }),
-    ...(spool && { spool }),
+    ...(spool && { spool: spool !== "false" && spool }),
     ...(replicas && { replicas: Number(replicas) }),
     ...(listen && { listen }),
   }

@@ -49,6 +49,13 @@ test("the command looks for a fleet's login under the prefix in QUORATE_PREFIX",
   expect(resolveFleetOptions({}, "status")).toMatchObject({ cluster: { prefix: "app1" } })
 })
 
+test("QUORATE_SPOOL=false turns the spool off", () => {
+  withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
+  vi.stubEnv("QUORATE_SPOOL", "false")
+
+  expect(resolveFleetOptions({}, "token")).toMatchObject({ cluster: { spool: false } })
+})
+
 test("`--profile` takes precedence over the store in the environment", () => {
   withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
 

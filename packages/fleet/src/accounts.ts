@@ -31,7 +31,7 @@ interface OpenAccount {
   usedAtMs: number
 }
 
-/** @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`. */
+/** @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `STORE_UNUSABLE`. */
 export async function openAccounts(options: AccountsOptions): Promise<Accounts> {
   const settings = parseFleetOptions(options, true)
   return new OpenAccounts(

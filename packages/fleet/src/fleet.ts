@@ -35,6 +35,7 @@ import type { Log } from "#internal/core/ports/log"
 import type { FleetSettings } from "./wire/options.ts"
 import { onlyCopyGuard } from "./only-copies.ts"
 import { openSpoolSlots, type SpoolSlots } from "./spool.ts"
+import { spoolPath } from "./spool-path.ts"
 
 const HOST_LENGTH_MAX = 64
 /** If no caller has named the account, the log shows this many characters of the record's name. */
@@ -57,7 +58,10 @@ export class Fleet {
   readonly #openToHandIn = new Set<string>()
   readonly #stopWatching: () => void
 
-  /** @param keys 32 bytes each. */
+  /**
+   * @param keys 32 bytes each.
+   * @throws QuorateError `STORE_UNUSABLE` if there is no place for the spool.
+   */
   constructor(
     settings: FleetSettings,
     fleetStore: FleetStore,
@@ -69,7 +73,7 @@ export class Fleet {
     this.origins = parseOrigins(settings.origins)
     const { identity, records } = fleetKeys(keys)
     const slots = (this.#slots = openSpoolSlots({
-      path: settings.spool,
+      path: spoolPath(settings),
       identity,
       log,
       handIn: (name) => this.#handIn(name),
@@ -91,6 +95,7 @@ export class Fleet {
         host: hostName().slice(0, HOST_LENGTH_MAX),
       },
       slots,
+      mayLoseSpool: settings.spool === undefined,
       endpoint: (client, clientSecret) =>
         tokenEndpoint({ settings: client, clientSecret, metadata, endpoints }),
       send: sendExchange,
@@ -199,7 +204,7 @@ export class Fleet {
   }
 }
 
-/** @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`. */
+/** @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `STORE_UNUSABLE`. */
 export async function openFleet(settings: FleetSettings, log: Log | null): Promise<Fleet> {
   const unfit = settings.keys.find((key) => !isFleetKey(key))
   // The message doesn't repeat the option, because it may be the key itself.

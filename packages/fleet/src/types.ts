@@ -38,11 +38,12 @@ export interface FleetStoreOptions {
   readonly listen?: string | undefined
   /**
    * The absolute path of a local directory. The refresh worker journals each response there,
-   * encrypted, in case this process is killed. Processes on one machine can share the directory.
+   * encrypted, in case this process is killed. The fleet's processes on one machine can share the
+   * directory. With `false`, a response is lost if its process ends.
    *
-   * @defaultValue none, so a response is lost if its process is killed
+   * @defaultValue a private folder in the user's state directory, or else in the temporary one
    */
-  readonly spool?: string | undefined
+  readonly spool?: string | false | undefined
 }
 
 /** Options for a process that shares a login through a store instead of a cluster. */

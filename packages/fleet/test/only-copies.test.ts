@@ -41,7 +41,7 @@ test.each([
 
   expect(status).toBe(0)
   expect(stderr.match(/has the only copy of the new token of billing/g)).toHaveLength(1)
-  expect(stderr.match(/is discarding the only copy .*`spool`/g) ?? []).toHaveLength(count)
+  expect(stderr.match(/is discarding the only copy/g) ?? []).toHaveLength(count)
   expect(stderr).not.toContain("secret")
 })
 

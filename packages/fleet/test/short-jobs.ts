@@ -57,16 +57,22 @@ async function failedInRefresh({ cluster }: FailingStore, fail: () => unknown) {
   server.knobs.delayAfterCommitMs = 0
   for (const name of JOBS) await jobs[name].printsNote(/(has the only copy)/)
 
-  /** Waits for these jobs to end, and checks that the store has their new tokens. */
-  const expectSaved = async (names: readonly JobName[]): Promise<void> => {
-    for (const name of names) {
+  /**
+   * Waits for the jobs to end, and checks that the next process has their new tokens.
+   *
+   * @param left the job whose token is only in the spool.
+   */
+  const expectSaved = async (left?: JobName): Promise<void> => {
+    for (const name of JOBS) {
       const { code, stderr } = await jobs[name].ended
       expect({ name, code }).toEqual({ name, code: 0 })
-      expect(stderr).not.toContain("is discarding")
+      expect(stderr.includes("leaves the only copy")).toBe(name === left)
     }
     const next = await openAccounts(options)
     onTestFinished(() => next.close())
-    for (const name of names) {
+    if (left !== undefined)
+      await vi.waitFor(async () => expect((await next.getToken(left)).generation).toBe(2))
+    for (const name of JOBS) {
       const { accessToken, generation } = await next.getToken(name)
       expect({ name, generation }).toEqual({ name, generation: 2 })
       expect((await jobs[name].ended).stdout).toBe(name === "abort" ? "" : `${accessToken}\n`)
@@ -87,18 +93,18 @@ export function testShortJobs(start: () => Promise<FailingStore>): void {
 
     expect(ended()).toEqual([])
     await store.rejectWrites(false)
-    await expectSaved(JOBS)
+    await expectSaved()
   })
 
-  test("jobs get their tokens while the store is away, and only process.exit() loses one", async () => {
+  test("jobs get their tokens while the store is away, and process.exit() loses none", async () => {
     const store = await start()
     const { ended, expectSaved, jobs } = await failedInRefresh(store, () => store.beAway(true))
 
     for (const name of ["return", "close", "token"] as const) await jobs[name].prints(/\n/)
 
-    expect((await jobs.exit.ended).stderr).toContain("is discarding the only copy")
+    await jobs.exit.ended
     expect(ended()).toEqual(["exit"])
     await store.beAway(false)
-    await expectSaved(JOBS.filter((name) => name !== "exit"))
+    await expectSaved("exit")
   })
 }

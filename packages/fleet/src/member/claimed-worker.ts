@@ -77,12 +77,21 @@ export class ClaimedRefreshWorker implements RefreshWorker {
    * follows. It has to leave from the slot whose journal has the earlier ones.
    */
   async takeSlot(pair: TokenPair | null): Promise<void> {
-    if (this.#slot !== null) return
-    const slot = await this.#slots.take(pair, pair === null ? this.#slotOfNewest() : null)
-    if (this.#slot !== null) return this.#slots.leave(slot)
+    if (this.#slot !== null && pair === null) return
+    const slot =
+      this.#slot ?? (await this.#slots.take(pair, pair === null ? this.#slotOfNewest() : null))
+    if (this.#slot !== null && this.#slot !== slot) return this.#slots.leave(slot)
     this.#slot = this.#last = slot
-    if (this.#intent !== null)
-      slot.worker.intend(this.#prefix + this.#intent.parent, this.#intent.proposal)
+    this.#isLeaving = false
+    try {
+      if (this.#intent !== null)
+        slot.worker.intend(this.#prefix + this.#intent.parent, this.#intent.proposal)
+    } catch (error) {
+      // A refresh that hasn't begun can leave from any slot.
+      if (pair === null || this.#isSending || !this.#slots.discard(slot, error)) throw error
+      this.#slot = null
+      return this.takeSlot(pair)
+    }
     if (this.#urlToDial !== null) slot.worker.dial(this.#urlToDial)
     this.#urlToDial = null
   }
@@ -133,13 +142,9 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     }
   }
 
-  /**
-   * Notes the proposal in the journal of the slot that is taken for the refresh lock, now or as
-   * soon as there is one.
-   */
+  /** {@link takeSlot} notes the proposal in the journal, before the refresh lock is asked for. */
   intend(parent: Lineage, proposal: string): void {
     this.#intent = { parent, proposal }
-    this.#slot?.worker.intend(this.#prefix + parent, proposal)
   }
 
   judge(key: AttemptKey, proposal: string): AttemptVerdict {
@@ -217,7 +222,10 @@ export class ClaimedRefreshWorker implements RefreshWorker {
     const { opened } = this.#slots
     const named = isHere ? opened.find((slot) => slot.spool === spool) : undefined
     const last = opened.find((slot) => slot === this.#last)
-    return named ?? this.#slot ?? last ?? null
+    const newest = named ?? this.#slot ?? last ?? null
+    // The request may have left from memory while the spool had failed.
+    const isInMemory = this.#log.claim?.spool === null && newest?.spool != null
+    return isInMemory ? (opened.find((slot) => slot.spool === null) ?? newest) : newest
   }
 
   #inJournal<K extends TokenKey>(key: K): K {

@@ -1,6 +1,6 @@
 /**
- * A pair that this process has received, and that neither the store nor a spool has. Decides when
- * it is the only copy of the login, and for how long callers don't get it.
+ * A pair that this process has received, and that neither the store nor a lasting spool has. Decides
+ * when it is the only copy of the login, and for how long callers don't get it.
  *
  * A job may exit as soon as it has a token. So while the store responds but fails to save the pair,
  * callers wait for the next write. They get the unsaved pair when one of them times out, or none
@@ -22,7 +22,10 @@ const OVERDUE_MS = 30_000
 /** The backoff may outlast a call, so the last write begins this long before its timeout, in ms. */
 const LAST_WRITE_MS = 1_000
 
-interface UnsavedPairOptions extends Pick<FleetLoginOptions, "clock" | "onlyCopy"> {
+interface UnsavedPairOptions extends Pick<
+  FleetLoginOptions,
+  "clock" | "mayLoseSpool" | "onlyCopy"
+> {
   readonly record: Pick<RecordLog, "claim">
   readonly health: Pick<StoreHealth, "actAlone" | "failsOnlyWrites" | "failure" | "skipPause">
   readonly planner: Pick<RefreshPlanner, "hasUncommittedResult" | "uncommittedPair">
@@ -43,7 +46,7 @@ export class UnsavedPair implements Withholding {
     this.#options = options
   }
 
-  /** True if the login is lost if this process ends now. */
+  /** True if the login may be lost if this process ends now. */
   get isOnlyCopy(): boolean {
     const { stateMachine } = this.#options
     return (
@@ -77,7 +80,7 @@ export class UnsavedPair implements Withholding {
     if (this.#isStopped) return
     if (!this.isOnlyCopy) onlyCopy?.settled()
     else if (health.failure === null) onlyCopy?.received()
-    else onlyCopy?.held(health.failure)
+    else onlyCopy?.held(health.failure, this.#isInSpool)
     if (!this.isWithheld) return this.#stopTimer()
     this.#cancelTimer ??= clock.timer(clock.nowMs() + OVERDUE_MS, () => {
       this.#isOverdue = true
@@ -85,7 +88,7 @@ export class UnsavedPair implements Withholding {
     })
   }
 
-  /** This process will write nothing more, so an only copy is lost. */
+  /** This process will write nothing more, so an only copy may be lost. */
   stop(): void {
     if (this.#isStopped) return
     this.#isStopped = true
@@ -94,8 +97,12 @@ export class UnsavedPair implements Withholding {
   }
 
   get #exists(): boolean {
-    const { planner, record } = this.#options
-    return !this.#isStopped && planner.hasUncommittedResult && record.claim?.spool == null
+    const { mayLoseSpool = false, planner } = this.#options
+    return !this.#isStopped && planner.hasUncommittedResult && (mayLoseSpool || !this.#isInSpool)
+  }
+
+  get #isInSpool(): boolean {
+    return this.#options.record.claim?.spool != null
   }
 
   #release(): void {

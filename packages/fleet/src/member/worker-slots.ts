@@ -34,6 +34,8 @@ export interface WorkerSlots {
   has(spool: string): boolean
   /** Gives the slot up for other processes. Returns false if a request uses it or waits for it. */
   drop(slot: WorkerSlot): boolean
+  /** Gives up a taken slot whose journal has failed. Returns false if nothing can replace it. */
+  discard(slot: WorkerSlot, error: unknown): boolean
 }
 
 interface SlotsOptions {
@@ -44,8 +46,14 @@ interface SlotsOptions {
   /**
    * Opens a new slot, or one that no process uses and that holds no response. Returns null if this
    * machine sends enough already.
+   *
+   * @param idle open slots that are free but not preferred. One of them may be returned.
    */
-  readonly open: () => WorkerSlot | null
+  readonly open: (idle: readonly WorkerSlot[]) => WorkerSlot | null
+  /** False if a new slot is better than this open one. @defaultValue always true */
+  readonly isPreferred?: ((slot: WorkerSlot) => boolean) | undefined
+  /** Called for a slot of the spool that was discarded. */
+  readonly failed?: ((slot: WorkerSlot, error: unknown) => void) | undefined
   /**
    * Called when {@link SlotsOptions.open} returned null and a login is waiting. Calls `again` when
    * there may be a slot.
@@ -70,8 +78,9 @@ interface WaitingLogin {
 export const NO_ATTEMPT: TokenKey = { epoch: 0, generation: 0, parent: "" }
 
 export function createSlots(options: SlotsOptions): WorkerSlots {
-  const { takeOver, kind, most, open } = options
+  const { isPreferred = () => true, takeOver, kind, most, open } = options
   let isWaiting = false
+  let lastTaken: WorkerSlot | undefined
   const opened: WorkerSlot[] = []
   const taken = new Set<WorkerSlot>()
   const waiting: WaitingLogin[] = []
@@ -79,10 +88,9 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
   const isFree = (slot: WorkerSlot): boolean =>
     !taken.has(slot) && slot.worker.sends(NO_ATTEMPT) !== null
   const free = (): WorkerSlot | null => {
-    const freeSlot = opened.find(isFree)
-    if (freeSlot !== undefined || taken.size >= most) return freeSlot ?? null
-    const slot = open()
-    if (slot !== null) opened.push(slot)
+    const idle = opened.filter(isFree)
+    const slot = idle.find(isPreferred) ?? open(idle)
+    if (slot !== null && !opened.includes(slot)) opened.push(slot)
     return slot
   }
   const waitForMachine = (): void => {
@@ -101,12 +109,12 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
     const slot = mostUrgent && (mostUrgent.wanted ?? free())
     if (!slot) return waitForMachine()
     waiting.splice(waiting.indexOf(mostUrgent), 1)
-    taken.add(slot)
+    taken.add((lastTaken = slot))
     mostUrgent.take(slot)
   }
   return {
     get kind() {
-      return opened[0]?.worker.kind ?? kind
+      return (lastTaken ?? opened[0])?.worker.kind ?? kind
     },
     opened,
     take: (pair, wanted) =>
@@ -129,6 +137,13 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
     drop: (slot) => {
       if (taken.has(slot) || waiting.some(({ wanted }) => wanted === slot)) return false
       opened.splice(opened.indexOf(slot), 1)
+      return true
+    },
+    discard: (slot, error) => {
+      if (slot.spool === null || options.failed === undefined) return false
+      taken.delete(slot)
+      opened.splice(opened.indexOf(slot), 1)
+      options.failed(slot, error)
       return true
     },
   }

@@ -21,7 +21,8 @@ export interface FleetSettings {
     readonly listen: string | undefined
   }
   readonly account: string
-  readonly spool: string | null
+  /** Undefined for the default directory, and false for none. */
+  readonly spool: string | false | undefined
   /** Where the fleet's keys are. The first key encrypts, and all of them decrypt. */
   readonly keys: readonly string[]
   readonly provider: ResolvedProviderOptions | null
@@ -38,7 +39,10 @@ const address = z
       (typeof value === "string" && value !== "") || (typeof value === "object" && value !== null),
     "must be a URL or a client instance",
   )
-const directory = z.string().refine(isAbsolute, "must be the absolute path of a directory")
+const directory = z.custom<string | false>(
+  (value) => value === false || (typeof value === "string" && isAbsolute(value)),
+  "must be the absolute path of a directory, or false",
+)
 
 /**
  * A name that users choose. It can contain anything, because it is never used in a path or a
@@ -92,7 +96,7 @@ export function parseFleetOptions(given: unknown, isMany: boolean): FleetSetting
   const data = validateUserInput(options(isMany), given, "the options are invalid")
   const { cluster, key: keys, lastResort = null, provider: choice = null } = data
   const type = STORES.find((name) => cluster[name] !== undefined) ?? "redis"
-  const { listen, prefix, replicas, spool = null } = cluster
+  const { listen, prefix, replicas, spool } = cluster
   const named = cluster as { readonly account?: string | undefined }
   return {
     store: { type, address: cluster[type], prefix, replicas, listen },

@@ -1,0 +1,65 @@
+/** Decides where the spool of a fleet is, and checks that this process can write there. */
+
+import { createHash } from "node:crypto"
+import { accessSync, constants } from "node:fs"
+import { tmpdir } from "node:os"
+import { dirname, join, sep } from "node:path"
+
+import { storeError } from "#base/errors"
+import {
+  defaultProfileDirectory,
+  missingDirectories,
+  openProfileDirectory,
+} from "#internal/io/machine/profile"
+import { hostName, userName } from "#internal/io/machine/system-names"
+import { messageOf } from "./stores/errors.ts"
+import type { FleetSettings } from "./wire/options.ts"
+
+const HINT =
+  "set `spool` to a writable local directory, or to false to accept that a response is lost " +
+  "with its process (QUORATE_SPOOL for the CLI)"
+/** The properties in which the clients of Redis and PostgreSQL name their database. */
+const ADDRESS_FIELDS =
+  "options startupNodes socket url connectionString host port path name db database keyPrefix"
+const CREDENTIALS = /(?<=\/\/)[^/?#"]*@|(?<=[?&])\w*password=[^&"]*/gi
+
+/**
+ * Returns null if the application wants no spool.
+ *
+ * @throws QuorateError `STORE_UNUSABLE`
+ */
+export function spoolPath({ spool, store }: FleetSettings): string | null {
+  if (spool === false) return null
+  const inPrivate = (folder: string): string =>
+    join(openProfileDirectory(folder).path, nameOf(store))
+  const candidates =
+    spool === undefined
+      ? [
+          () => inPrivate(join(dirname(defaultProfileDirectory()), "quorate-spool")),
+          () => inPrivate(join(tmpdir(), `quorate-spool-${process.getuid?.() ?? userName()}`)),
+        ]
+      : [() => spool]
+  const problems: string[] = []
+  for (const candidate of candidates) {
+    try {
+      const path = candidate()
+      const [missing] = missingDirectories(path)
+      // The separator makes this fail for a file.
+      accessSync((missing === undefined ? path : dirname(missing)) + sep, constants.W_OK)
+      return path
+    } catch (error) {
+      problems.push(messageOf(error).replace("the profile directory ", ""))
+    }
+  }
+  throw storeError("STORE_UNUSABLE", `the fleet's spool is unusable: ${problems.join("; ")}`, HINT)
+}
+
+/**
+ * Each fleet has its own spool, because a process discards the responses that its own record has no
+ * use for. So has each machine, because the copies of a disk image must not share their slots'
+ * names. Passwords and keys are left out, because they may change between two starts.
+ */
+function nameOf({ address, prefix = "quorate" }: FleetSettings["store"]): string {
+  const place = JSON.stringify(address, ADDRESS_FIELDS.split(" ")).replace(CREDENTIALS, "")
+  return createHash("sha256").update(`${hostName()} ${prefix} ${place}`).digest("hex").slice(0, 16)
+}
