@@ -89,6 +89,8 @@ export interface SessionDependencies extends TokenSessionParts, ProviderDependen
   /** Makes the logins. If absent, its code is loaded when it is first needed. */
   readonly interactiveLogin?: Pick<typeof InteractiveLogin, "logIn"> &
     Partial<Pick<typeof InteractiveLogin, "logInStandby">>
+  /** Rejects if a new login would not be kept safely. Called before the user is asked. */
+  readonly beforeLogin?: () => Promise<void>
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */
@@ -148,6 +150,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       reportHandover(refreshToken, token.accessToken === accessToken)
       return token
     }
+    if (this.#parts.beforeLogin) await keepAliveDuring(this.#parts.beforeLogin())
     const newToken = await keepAliveDuring(
       login === null ? this.#logIn(options) : this.#provider.store(login),
     )

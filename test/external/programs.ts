@@ -57,7 +57,7 @@ export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> 
   },
   "python-clients": libraries("python3-authlib", "python3-requests-oauthlib"),
   examples: { curl: "curl", python3: "python3" },
-  "{redis,fleet,short-jobs,stored-login}": { "redis-server": "redis-server" },
+  "{redis,volatile-redis,fleet,short-jobs,stored-login}": { "redis-server": "redis-server" },
   postgres: { postgres: "postgresql" },
   pooler: { pgbouncer: "pgbouncer", postgres: "postgresql" },
   etcd: { etcd: "etcd-server" },

@@ -34,9 +34,11 @@ interface OpenAccount {
 /** @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `STORE_UNUSABLE`. */
 export async function openAccounts(options: AccountsOptions): Promise<Accounts> {
   const settings = parseFleetOptions(options, true)
-  return new OpenAccounts(
-    await keepAliveDuring(openFleet(settings, openLog(parseLogOption(options)))),
-  )
+  const fleet = await keepAliveDuring(openFleet(settings, openLog(parseLogOption(options))))
+  const refusal = await keepAliveDuring(fleet.volatility())
+  if (refusal === null) return new OpenAccounts(fleet)
+  await fleet.close()
+  throw refusal
 }
 
 export class OpenAccounts implements Accounts {

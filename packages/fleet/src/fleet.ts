@@ -8,7 +8,8 @@ import { setTimeout as pause } from "node:timers/promises"
 
 import { wrongOptions } from "#internal/session/check-options"
 import { invariant } from "#base/assert"
-import { quote } from "#base/errors"
+import { type QuorateError, quote } from "#base/errors"
+import { withTimeoutOrNull } from "#base/wait"
 import { fleetKeys, withPlaintextKeyring } from "./member/fleet-key.ts"
 import { nodeCrypto } from "#internal/io/crypto/node-crypto"
 import { DeviceProviders } from "#internal/member/state/device-providers"
@@ -26,7 +27,7 @@ import { withFields } from "#internal/io/machine/log"
 import { currentNetwork } from "#internal/io/machine/network-name"
 import { FLEET_KEY, isFleetKey, readFleetKey } from "./secret.ts"
 import { hostName } from "#internal/io/machine/system-names"
-import { FleetLogin } from "./member/login.ts"
+import { FleetLogin, START_MS } from "./member/login.ts"
 import type { FleetParts } from "./member/types.ts"
 import { LockContentionTracker } from "./member/lock-order.ts"
 import { ServerClock } from "#internal/member/time/server-clock"
@@ -131,6 +132,15 @@ export class Fleet {
    */
   logFor(account: string): Log | null {
     return this.log && withFields(this.log, { account })
+  }
+
+  /**
+   * Returns the error for a store whose crash would lose the login. Null also if the store doesn't
+   * respond, because each refresh checks again.
+   */
+  volatility(): Promise<QuorateError | null> {
+    const asked = this.#parts.store.volatility?.().catch(() => null)
+    return withTimeoutOrNull(systemClock, START_MS, asked ?? Promise.resolve(null))
   }
 
   /** True if the account's login is lost if this process ends now. */

@@ -29,7 +29,15 @@ export async function openFleetSession(options: object): Promise<Session> {
   const settings = parseFleetOptions(options, false)
   const log = openLog(parseLogOption(options))
   const fleet = await keepAliveDuring(openFleet(settings, log))
-  const session = await sessionOf(fleet, settings.account, () => fleet.close())
+  // Both wait for the store, so they run together.
+  const [session, refusal] = await Promise.all([
+    sessionOf(fleet, settings.account, () => fleet.close()),
+    keepAliveDuring(fleet.volatility()),
+  ])
+  if (refusal !== null) {
+    await session.close()
+    throw refusal
+  }
   fleet.commitOrphanedResponses()
   return session
 }
@@ -46,7 +54,8 @@ export async function inspectFleetLogin(
   const fleet = await openFleet(settings, openLog(parseLogOption(options)))
   const login = fleet.login(settings.account)
   try {
-    await login.start()
+    const [, refusal] = await Promise.all([login.start(), fleet.volatility()])
+    if (refusal !== null) throw refusal
     await login.whenKnown()
     return { status: login.status(), settings: login.provider() }
   } finally {
@@ -96,6 +105,10 @@ export async function sessionOf(
     explain: (error) => withStoreWords(error, coordinator),
     withholding: coordinator.unsavedPair,
     invite: rejectDeviceCommand,
+    beforeLogin: async () => {
+      const refusal = await fleet.volatility()
+      if (refusal !== null) throw refusal
+    },
     closes,
     release,
   })

@@ -43,7 +43,7 @@ export type ErrorCode =
   | "HOST_BUSY" // The profile's primary process runs another version or is overloaded, or this command needs a profile that isn't in use.
   | "RESTART_NEEDED" // quorate was updated while this application was running. Restart the application.
   | "CLOSED" // The session or file was closed.
-  | "STORE_UNUSABLE" // The directory or a file is damaged, owned by another user, accessible to others, or shared with other machines.
+  | "STORE_UNUSABLE" // The directory or a file is damaged, owned by another user, accessible to others, or shared with other machines. In a fleet: the spool or the store can't be used safely.
   | "STORE_FULL" // The disk is full. quorate resumes automatically when there is space.
   | "STORE_FOREIGN" // A file in the directory doesn't belong to quorate. It was not changed.
   | "STORE_FENCED" // Another process has taken over the profile.

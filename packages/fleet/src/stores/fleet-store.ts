@@ -5,6 +5,8 @@
  * last writes.
  */
 
+import type { QuorateError } from "#base/errors"
+
 export interface StoreRecord {
   /** Identifies the write that made this record. Only compare it for equality. */
   readonly revision: string
@@ -59,8 +61,13 @@ export interface FleetStore {
    * this.
    */
   notify?(name: string): Promise<void>
-  /** Resolves with false if this write could still be lost in a failover. */
+  /** Resolves with false if this write could still be lost in a failover or a crash. */
   secure(name: string, revision: string): Promise<boolean>
+  /**
+   * Returns the error for a store that says that a crash would lose its writes. Null if it doesn't.
+   * Absent if the store has no such default. Writes are accepted either way.
+   */
+  volatility?(): Promise<QuorateError | null>
   /**
    * Subscribes once, for all names.
    * @param again called when the subscription begins, and when it is back after an interruption.
