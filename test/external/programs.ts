@@ -77,7 +77,7 @@ export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> 
     ip: "iproute2 (and root)",
     unshare: "util-linux (and root)",
   },
-  "stored-secrets": { "redis-server": "redis-server", postgres: "postgresql" },
+  "{stored-secrets,slow-holder}": { "redis-server": "redis-server", postgres: "postgresql" },
   "{killed-store,refused-writes}": {
     "redis-server": "redis-server",
     postgres: "postgresql",

@@ -6,6 +6,7 @@ import * as edge from "../src/edge.ts"
 import { nodeCipher } from "../src/encrypted/node-cipher.ts"
 import { forget, refreshesSettled, refreshOnce } from "../src/index.ts"
 import { sweeper } from "../src/store/sweeper.ts"
+import { CONNECTIONS, type Store } from "../src/store/types.ts"
 import type { RefreshOnceOptions, RefreshStore } from "../src/types.ts"
 
 beforeEach(() => void vi.useFakeTimers())
@@ -17,7 +18,8 @@ afterEach(async () => {
 const advance = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms)
 
 interface Instance {
-  link: "up" | "down"
+  /** A stalled instance gets nothing done, but the store sees its connection. */
+  link: "up" | "down" | "stalled"
   readonly store: RefreshStore
   /** Resolves with the new refresh token, or with the error. */
   refresh(token?: string, signal?: AbortSignal): Promise<string>
@@ -45,12 +47,17 @@ function deployment(serverMs: number): Deployment {
     await new Promise((resolve) => setTimeout(resolve, serverMs))
     return Response.json({ access_token: `a${token}`, refresh_token: `${token}+`, expires_in: 900 })
   }
+  const all: Instance[] = []
   const instance = (options?: RefreshOnceOptions): Instance => {
     const call = async <T>(apply: () => T): Promise<T> => {
-      if (self.link === "down") throw new Error("connection refused")
+      if (self.link !== "up") throw new Error("connection refused")
       return apply()
     }
-    const store: RefreshStore = {
+    const store: Store = {
+      [CONNECTIONS]: {
+        own: () => call(() => String(all.indexOf(self))),
+        isOpen: (name) => call(() => all[Number(name)]?.link !== "down"),
+      },
       get: (key) => call(() => get(key)),
       compareAndSet: (key, expected, value, ttlMs) =>
         call(() => {
@@ -75,6 +82,7 @@ function deployment(serverMs: number): Deployment {
         }
       },
     }
+    all.push(self)
     return self
   }
   return { sent, instance, restartEmpty: () => records.clear() }
@@ -136,6 +144,51 @@ test("the claim of a silent instance is taken over after 5 s, and its late token
 
   expect(await settle(first)).toBe("r+")
   expect(await settle(instance().refresh())).toBe("r+")
+})
+
+/** Returns a holder that stalls during its refresh, and a second caller. */
+async function stalled(options?: RefreshOnceOptions, lateMs = 0) {
+  const { instance, sent } = deployment(90_000)
+  const holder = instance(options)
+  void holder.refresh()
+  await advance(100)
+  holder.link = "stalled"
+  await advance(lateMs)
+  return { holder, sent, second: instance(options).refresh() }
+}
+
+test("a holder that stalls for 58 s isn't overtaken while it is connected", async () => {
+  const { holder, second, sent } = await stalled()
+
+  await advance(58_000)
+  holder.link = "up"
+
+  expect(await settle(second)).toBe("r+")
+  expect(sent).toEqual(["r"])
+})
+
+test.for([
+  ["after 60 s", {}, 0, 60_500],
+  ["soon after its claim has expired", {}, 30_000, 35_500],
+  ["after 5 s with `gracePeriodMs`", { gracePeriodMs: 30_000 }, 0, 5_500],
+] as const)("a stalled holder is overtaken %s", async ([, options, lateMs, waitMs]) => {
+  const { sent } = await stalled(options, lateMs)
+
+  await advance(waitMs - 1_000)
+  expect(sent).toEqual(["r"])
+  await advance(1_000)
+
+  expect(sent).toEqual(["r", "r"])
+})
+
+test("a stalled holder is overtaken as soon as its connection is gone", async () => {
+  const { holder, sent } = await stalled()
+  await advance(20_000)
+
+  holder.link = "down"
+  await advance(1_500)
+
+  expect(sent).toEqual(["r", "r"])
 })
 
 test("an instance that comes back doesn't undo a logout", async () => {

@@ -1,10 +1,10 @@
 /**
  * Locks in a {@link RefreshStore}. A key holds either an encrypted record or a claim,
- * `!OWNER HEARTBEAT`. Locking replaces the record by a claim, and unlocking replaces the claim by
+ * `!OWNER HEARTBEAT @CONNECTION`. Locking replaces the record by a claim, and unlocking replaces the claim by
  * the next record, each in one compare-and-set.
  *
- * A store can't tell whether an instance has died, so the holder rewrites its claim every second,
- * and a waiter takes over a claim that has stopped changing. No two clocks are compared.
+ * The holder rewrites its claim every second, and a waiter takes over a claim that has stopped
+ * changing, unless the store shows that the holder is still connected. No two clocks are compared.
  */
 
 import { CLAIM_PREFIX, type Records, type Unlock } from "../encrypted/records.ts"
@@ -18,12 +18,12 @@ import {
   sleep,
   withTimeout,
 } from "./outage.ts"
-import { type Reservation, RESERVE, type Store } from "./types.ts"
+import { type Connections, type Reservation, RESERVE, type Store } from "./types.ts"
 
 const HEARTBEAT_MS = 1_000
 /** A claim is taken over after it was seen unchanged for this long, with the store responding. */
 const TAKEOVER_MS = 5_000
-/** Only removes the claims of dead instances for which nobody waits. */
+/** Ends the wait for a holder that is connected, and removes claims for which nobody waits. */
 export const CLAIM_TTL_MS = 60_000
 const FIRST_POLL_MS = 30
 const LAST_POLL_MS = 200
@@ -38,6 +38,8 @@ interface Settings {
   readonly track: (write: Promise<void>) => unknown
   /** Present if a refresh may be sent while the store is unreachable. */
   readonly fallback?: Fallback | undefined
+  /** Present if a holder that is still connected must not be overtaken. */
+  readonly connections?: Connections | undefined
 }
 
 export interface Fallback {
@@ -53,12 +55,14 @@ interface Held {
   /** The start of each of this holder's claims. */
   readonly owner: string
   readonly firstClaim: string
+  /** The end of each of this holder's claims. */
+  readonly suffix: string
   readonly reservation: Reservation | undefined
 }
 
 /** Returns the records for one refresh or logout. */
 export function createStoreBackedRecords(store: Store, settings: Settings): Records {
-  const { fallback } = settings
+  const { connections, fallback } = settings
   /** The keys in which this run has seen a claim. */
   const claimed = new Set<string>()
   let hasSeenValue = false
@@ -73,6 +77,7 @@ export function createStoreBackedRecords(store: Store, settings: Settings): Reco
   const compareAndSet: Calls["compareAndSet"] = (...args) =>
     withTimeout(store.compareAndSet(...args))
   const calls = { get, compareAndSet }
+  const isAbandoned = claimWatcher(calls, connections)
 
   /** Resolves with undefined if the refresh goes on without the store. */
   async function ask<T>(key: string, call: () => Promise<T>): Promise<T | undefined> {
@@ -92,19 +97,22 @@ export function createStoreBackedRecords(store: Store, settings: Settings): Reco
     async lock(key, seen) {
       // A store that restarts empty loses a claim. Its holder restores it with the next heartbeat.
       const mayBeHeld = isClaim(seen) || (seen === null && claimed.has(key))
-      if (mayBeHeld && !(await isAbandoned(calls, key, seen))) return null
+      if (mayBeHeld && !(await isAbandoned(key, seen))) return null
       const owner = CLAIM_PREFIX + settings.randomId()
       const reservation = store[RESERVE]?.()
       let attempts = 0
       let claim = owner
+      let suffix = ""
       let isHeld = false
       try {
         const isLocked = await ask(key, async () => {
           if (reservation) await withTimeout(reservation.ready())
+          const connection = connections && (await withTimeout(connections.own()).catch(() => {}))
+          suffix = connection ? ` @${connection}` : ""
           // An attempt that timed out may have succeeded. Its claim is then replaced by a new one,
           // because a waiter may be about to take it over.
           const found = attempts > 0 ? await get(key) : null
-          claim = `${owner} -${(attempts += 1)}`
+          claim = `${owner} -${(attempts += 1)}${suffix}`
           const expected = found?.startsWith(owner) ? found : seen
           if (await compareAndSet(key, expected, claim, CLAIM_TTL_MS)) return true
           // Otherwise a faulty store, or one that reads from a replica, would be asked without end.
@@ -116,7 +124,7 @@ export function createStoreBackedRecords(store: Store, settings: Settings): Reco
         if (isLocked) fallback?.seen.add(key)
         else fallback?.onUsed()
         isHeld = true
-        return hold(calls, { key, owner, firstClaim: claim, reservation }, settings)
+        return hold(calls, { key, owner, firstClaim: claim, suffix, reservation }, settings)
       } finally {
         if (!isHeld) reservation?.release()
       }
@@ -124,21 +132,43 @@ export function createStoreBackedRecords(store: Store, settings: Settings): Reco
   }
 }
 
-/** Resolves with true if the value stays as it is, and with false as soon as anything happens. */
-async function isAbandoned({ get }: Calls, key: string, value: string | null): Promise<boolean> {
-  // Only the pauses count. If this whole machine was suspended, the holder gets time to resume.
-  for (let waited = 0, ms = FIRST_POLL_MS; waited < TAKEOVER_MS; waited += ms) {
-    await sleep(ms)
-    if ((await get(key).catch(() => undefined)) !== value) return false
-    ms = Math.min(ms * 1.5, LAST_POLL_MS)
+/**
+ * Returns a function that resolves with true if the value stays as it is until it may be taken
+ * over, and with false as soon as anything happens.
+ */
+function claimWatcher(
+  { get }: Calls,
+  connections: Connections | undefined,
+): (key: string, value: string | null) => Promise<boolean> {
+  /** Only the pauses count. If this whole machine was suspended, the holder gets time to resume. */
+  let silentMs = 0
+  return async (key, value) => {
+    // The wait for a claim that has expired counts towards the limit.
+    if (value !== null) silentMs = 0
+    const holder = / @(\S+)$/.exec(value ?? "")?.[1]
+    for (let dueMs = silentMs + TAKEOVER_MS, ms = FIRST_POLL_MS; silentMs < CLAIM_TTL_MS;) {
+      await sleep(ms)
+      const found = await get(key).catch(() => undefined)
+      if (found !== value) {
+        if (found !== null) silentMs = 0
+        return false
+      }
+      silentMs += ms
+      ms = Math.min(ms * 1.5, LAST_POLL_MS)
+      if (silentMs < dueMs) continue
+      const isConnected = holder && connections?.isOpen(holder).catch(() => false)
+      // A store that doesn't respond in time hasn't shown that the holder is gone.
+      if (!isConnected || !(await withTimeout(isConnected).catch(() => true))) break
+      dueMs += HEARTBEAT_MS
+    }
+    return true
   }
-  return true
 }
 
 /** Renews a claim until the returned function replaces it by a record. */
 function hold(
   { compareAndSet, get }: Calls,
-  { key, owner, firstClaim, reservation }: Held,
+  { key, owner, firstClaim, suffix, reservation }: Held,
   { track, windowMs }: Settings,
 ): Unlock {
   let claim = firstClaim
@@ -150,7 +180,7 @@ function hold(
     // An earlier write may have timed out and still succeeded, or the store may have restarted.
     const found = await get(key)
     if (!isHeld || !(found === null || found.startsWith(owner))) return
-    claim = `${owner} ${(beats += 1)}`
+    claim = `${owner} ${(beats += 1)}${suffix}`
     await compareAndSet(key, found, claim, CLAIM_TTL_MS)
   }
   const heartbeat = setInterval(() => void beat().catch(() => {}), HEARTBEAT_MS)

@@ -2,7 +2,7 @@
 
 import { type PostgresPool, ReservingPool, type Result } from "./reserving-pool.ts"
 import { sweeper } from "./sweeper.ts"
-import { RESERVE, type Store } from "./types.ts"
+import { CONNECTIONS, RESERVE, type Store } from "./types.ts"
 
 const UNDEFINED_TABLE = "42P01"
 /**
@@ -18,6 +18,7 @@ const INSERT = `INSERT INTO refresh_once AS old (key, value, expires_at) VALUES 
   WHERE old.expires_at <= clock_timestamp()`
 const UPDATE = `UPDATE refresh_once SET value = $2, expires_at = ${EXPIRY}
   WHERE key = $1 AND value = $4 AND expires_at > clock_timestamp()`
+const IS_OPEN = "SELECT 1 FROM pg_stat_activity WHERE pid = $1"
 const SWEEP = "DELETE FROM refresh_once WHERE expires_at <= clock_timestamp()"
 
 /** An application may call `refreshOnce` for each request. All calls share one reservation. */
@@ -40,6 +41,10 @@ export function postgresStore(given: PostgresPool): Store {
   const sweepAfter = sweeper(() => void query(SWEEP, []).catch(() => {}))
   return {
     [RESERVE]: () => pool.reserve(),
+    [CONNECTIONS]: {
+      own: async () => pool.processId?.toString(),
+      isOpen: async (name) => (await pool.query(IS_OPEN, [name])).rowCount === 1,
+    },
     get: async (key) => (await query(SELECT, [key])).rows[0]?.value ?? null,
     async compareAndSet(key, expected, value, ttlMs) {
       const { rowCount } = await (expected === null

@@ -1,6 +1,6 @@
-/** A {@link RefreshStore} in Redis, through the application's ioredis or node-redis client. */
+/** A `RefreshStore` in Redis, through the application's ioredis or node-redis client. */
 
-import type { RefreshStore } from "../types.ts"
+import { CONNECTIONS, type Store } from "./types.ts"
 
 const PREFIX = "refresh-once:"
 /** Redis runs a script atomically. No record is empty, so "" stands for a missing key. */
@@ -11,10 +11,26 @@ return 1`
 export interface RedisClient {
   get(key: string): Promise<string | Uint8Array | null>
   eval(script: string, ...args: readonly unknown[]): Promise<unknown>
+  /** Only in ioredis. */
+  call(...command: readonly string[]): Promise<unknown>
+  /** With this signature only in node-redis. */
+  sendCommand(command: readonly string[]): Promise<unknown>
 }
 
-export function redisStore(client: RedisClient, library: "ioredis" | "node-redis"): RefreshStore {
+export function redisStore(client: RedisClient, library: "ioredis" | "node-redis"): Store {
+  /** An ID alone could name another connection, after a restart or on another node. */
+  const connectionFrom = async (...command: readonly string[]): Promise<string | undefined> => {
+    const reply = await (library === "ioredis"
+      ? client.call(...command)
+      : client.sendCommand(command))
+    return /^id=(\d+) addr=(\S+)/.exec(String(reply))?.slice(1).join("/")
+  }
   return {
+    [CONNECTIONS]: {
+      own: () => connectionFrom("CLIENT", "INFO"),
+      isOpen: async (name) =>
+        (await connectionFrom("CLIENT", "LIST", "ID", String(parseInt(name)))) === name,
+    },
     // node-redis can be configured to return buffers.
     get: async (key) => (await client.get(PREFIX + key))?.toString() ?? null,
     async compareAndSet(key, expected, value, ttlMs) {

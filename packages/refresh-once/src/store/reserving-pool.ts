@@ -13,6 +13,7 @@ export interface Result {
 type Query = (text: string, values?: readonly unknown[]) => Promise<Result>
 
 interface Client {
+  readonly processID?: number | null
   query: Query
   on(event: "error", listener: () => void): unknown
   off(event: "error", listener: () => void): unknown
@@ -23,6 +24,7 @@ interface Client {
 export interface PostgresPool {
   query: Query
   connect(): Promise<Client>
+  readonly processID?: number | null
   readonly options?: { readonly max?: number }
   readonly totalCount?: number
   readonly idleCount?: number
@@ -56,6 +58,14 @@ export class ReservingPool {
       this.#releaseIfUnused()
       this.#waiting.shift()?.()
     }
+  }
+
+  /**
+   * The server's process for the reserved connection. A pooler makes this number up, so its shared
+   * connections are never taken for a holder's.
+   */
+  get processId(): number | null | undefined {
+    return (this.#client ?? this.#pool).processID
   }
 
   reserve(): Reservation {
