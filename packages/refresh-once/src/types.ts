@@ -9,7 +9,8 @@ export type AnyFetch = (input: never, init: never) => Promise<Response>
 export interface RefreshOnceOptions {
   /**
    * The directory that stores the server's responses for other processes. All processes that share
-   * a login must use the same one.
+   * a login must use the same one. A local tool that refreshes inside incoming HTTP requests must
+   * name it. A web server needs `store` instead.
    *
    * @defaultValue `refresh-once` in the user's state directory
    */
@@ -17,7 +18,7 @@ export interface RefreshOnceOptions {
   /**
    * Whether a separate process sends each refresh, so that the response is stored even if this
    * process is killed. `true` uses that process even if you pass your own `fetch`, which then sends
-   * no refreshes. An executable that embeds Node must pass a command that runs JavaScript from its
+   * no refreshes. Set it if a tracer wraps the global `fetch`. An executable that embeds Node must pass a command that runs JavaScript from its
    * standard input, such as `["node", "-"]`.
    *
    * @defaultValue a separate process, unless `fetch` or its connections aren't Node's own
@@ -56,7 +57,7 @@ export interface RefreshOnceOptions {
    * The server's grace period: how long it still accepts a refresh token after its first use, in
    * ms. Within that period, a retry after a lost response is always sent. After it, the retry is
    * held back while the access token is known to be valid, because the server would revoke that
-   * token too.
+   * token too. With a `store`, a stalled instance is then overtaken after 5 seconds, instead of 60.
    *
    * @defaultValue 0
    */

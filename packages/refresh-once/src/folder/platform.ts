@@ -12,7 +12,8 @@ import {
   noteTokenReturned,
   watchRejections,
 } from "./access-tokens.ts"
-import { refreshInFolder } from "./refresh.ts"
+import { isInIncomingRequest, watchIncomingRequests } from "./incoming-request.ts"
+import { refreshInFolder, WEB_SERVER_HINT } from "./refresh.ts"
 import { logInInFolder, logOutInFolder } from "./storage.ts"
 
 /** @param current returns the function that `fetch` calls. */
@@ -22,6 +23,7 @@ export function folderPlatform(
   { folder, gracePeriodMs, onRefresh, sender }: RefreshOnceOptions,
 ): Platform {
   watchRejections()
+  if (folder === undefined) watchIncomingRequests()
   return {
     async fetch(input, init) {
       const response = await (init === undefined ? fetch(input) : fetch(input, init))
@@ -31,6 +33,12 @@ export function folderPlatform(
       return response
     },
     async refresh(refresh, { init, signal }) {
+      const isOnServer = folder === undefined && isInIncomingRequest()
+      if (isOnServer)
+        warnOnce(
+          `a token is refreshed inside an incoming HTTP request. ${WEB_SERVER_HINT}`,
+          "REFRESH_ONCE_ON_SERVER",
+        )
       let thrown: unknown
       const own: Fetch = async (...call) => {
         try {
@@ -46,6 +54,7 @@ export function folderPlatform(
         transport,
         signal,
         gracePeriodMs,
+        isOnServer,
         isRejected,
         accepts: canReuseResponse,
       }
