@@ -206,17 +206,16 @@ test("an instance that comes back doesn't undo a logout", async () => {
   expect(sent).toEqual(["r"])
 })
 
-test("a logout holds between this release and 0.6.0, which knows only `spent`", async () => {
+test("a stored logout is spent, unless it is marked as not rotated", async () => {
   const { instance, sent } = deployment(0)
   const one = instance()
-  const [ours, theirs] = [await nodeCipher.forToken("r"), await nodeCipher.forToken("s")]
+  const stored = { r: '{"revoked":true,"spent":true,"isUnrotated":true}', s: '{"spent":true}' }
 
-  const revoke = refreshOnce(async () => new Response(), { store: one.store })
-  await settle(revoke("https://auth.example/revoke", { method: "POST", body: "token=r" }))
-  await one.store.compareAndSet(theirs.key, null, await theirs.encrypt('{"spent":true}'), 60_000)
+  for (const [token, record] of Object.entries(stored)) {
+    const { encrypt, key } = await nodeCipher.forToken(token)
+    await one.store.compareAndSet(key, null, await encrypt(record), 60_000)
+  }
 
-  const stored = await ours.decrypt((await one.store.get(ours.key)) ?? "")
-  expect(JSON.parse(stored)).toMatchObject({ spent: true })
   expect(await settle(one.refresh("s"))).toBe("invalid_grant")
   expect(await settle(one.refresh("r"))).toBe("r+")
   expect(sent).toEqual(["r"])

@@ -162,7 +162,6 @@ test.runIf(process.platform === "linux")(
     }
 
     expect(as.counters()).toMatchObject({ posts: 1 })
-    // That is where 0.5.0 looks.
     expect(existsSync(join(folder, "a/refresh-once", recordName(first)))).toBe(true)
   },
 )

@@ -70,7 +70,7 @@ export function withSuspectedTokenUser(
  */
 export function isRecordAhead(one: FleetRecord, other: FleetRecord): boolean {
   const logins = [one.state.incarnation, other.state.incarnation] as const
-  // Releases before 0.3.0 don't date logins.
+  // A stored login may have no date.
   if (logins[0] !== undefined && logins[1] !== undefined && logins[0] !== logins[1]) {
     return logins[0] > logins[1]
   }

@@ -14,7 +14,7 @@ import type { FleetParts } from "./types.ts"
 
 /**
  * How long refresh locks wait, in ms. This is longer than the longest pause between two reads
- * (8 s in releases before 0.3.0) plus the next call (5 s).
+ * plus the next call.
  */
 const WAIT_MS = 15_000
 /** The name of the record in the store that notes the signs. No login has this name. */
@@ -53,7 +53,7 @@ async function waitUntilMs(options: StoreRunOptions, isSame: boolean): Promise<n
   const noted = note === null ? null : Buffer.from(note.bytes).toString()
   const signs = await store.signs?.(noted)
   if (signs == null) return -Infinity
-  // Releases before 0.3.0 note no signs.
+  // The store may have logins, but no note of its signs yet.
   const isNew = noted === null ? !isSame : signs.isNew
   const waitsUntilMs = isNew ? fromMs(options, signs.run) : -Infinity
   if (waitsUntilMs > clock.nowMs()) return waitsUntilMs

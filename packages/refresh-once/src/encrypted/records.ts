@@ -71,8 +71,8 @@ function merged(late: TokenRecord, found: TokenRecord): TokenRecord | null {
   return late.spent && found.revoked === true ? { spent: true } : late
 }
 
-/** 0.6.0 knows a logout only as `spent`, and shares the store during a rolling update. */
 interface StoredRecord extends TokenRecord {
+  /** Only read. In the format of 0.14.2, a revoked token that wasn't rotated has it beside `spent`. */
   readonly isUnrotated?: boolean
 }
 
@@ -81,8 +81,7 @@ interface StoredRecord extends TokenRecord {
  */
 export function storedText(record: TokenRecord, mark: TokenRecord["revoked"]): string {
   const revoked = record.revoked === true || mark || record.revoked
-  const unrotated = !record.spent && { spent: true, isUnrotated: true }
-  return JSON.stringify(revoked ? { ...record, revoked, ...unrotated } : record)
+  return JSON.stringify(revoked ? { ...record, revoked } : record)
 }
 
 /** A damaged value counts as no record. */

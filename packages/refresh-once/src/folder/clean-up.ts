@@ -80,8 +80,8 @@ async function changeLocked(path: string, decide: (text: string) => Step): Promi
 /**
  * Erases the response that issued a token, and all earlier responses of its chain.
  *
- * @param keepsLinks true if rotated tokens must still lead to their successors. A response that
- *   0.7.0 or older has stored is then kept, because it has no separate link.
+ * @param keepsLinks true if rotated tokens must still lead to their successors. A record without
+ *   a separate link then keeps its response.
  */
 export async function eraseChain(
   folders: readonly Folder[],

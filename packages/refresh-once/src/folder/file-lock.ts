@@ -3,7 +3,7 @@
  * it ends, even if that process is killed. A lock never expires.
  *
  * - On Linux every process takes the lock of `socket-lock.ts`. Where the `flock` command exists, it
- *   also locks the open file, which excludes 0.5.0 and processes that may not use sockets.
+ *   also locks the open file, which excludes processes that may not use sockets.
  * - macOS, BSD and Windows can open a file exclusively.
  */
 

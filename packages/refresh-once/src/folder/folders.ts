@@ -40,7 +40,7 @@ export function recordFolders(named?: string): readonly Folder[] {
 
 /**
  * Launchers set and remove `XDG_STATE_HOME`, so the first folder does not depend on it. The second
- * one does: 0.5.0 looks only there.
+ * one does, and some records exist only there.
  */
 function defaultPaths(): readonly string[] {
   const home = ["darwin", "win32"].includes(process.platform) ? null : homeDirectory()

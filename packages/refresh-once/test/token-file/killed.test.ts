@@ -7,6 +7,7 @@ import { unlinkSync } from "node:fs"
 
 import { expect, test, vi } from "vitest"
 
+import { useOwnHome } from "../../../../test/setup/own-home.ts"
 import { refreshFile } from "../../src/token-file/index.ts"
 import { lockHolders, tool } from "./tool.ts"
 
@@ -34,6 +35,20 @@ test.each(["SIGKILL", "SIGINT"] as const)(
     expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0, familiesRevoked: 0 })
   },
 )
+
+test("a tool with another home directory recovers the response from the journal", async () => {
+  const { as, file, logIn, options, rotated, run } = await tool({ delayAfterCommitMs: Infinity })
+  await logIn()
+  const { child, output } = run()
+  await rotated(1)
+  child.kill("SIGKILL")
+  await output
+  as.knobs.delayAfterCommitMs = 0
+  useOwnHome()
+
+  expect(as.isAlive(String((await refreshFile(file, options)).refresh_token))).toBe(true)
+  expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
 
 test.runIf(hasProc)("nodemon's signal to the tool and its sender loses nothing", async () => {
   const { as, file, logIn, options, rotated, run } = await tool({ delayAfterCommitMs: Infinity })

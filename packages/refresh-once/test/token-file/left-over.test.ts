@@ -1,5 +1,4 @@
-// What a refresh has left behind that was cut off: by 0.4.0, whose files were made with its own
-// source, or by today's version.
+// What a refresh has left behind that was cut off. In the frozen files, only the journal has it.
 
 import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
@@ -9,9 +8,14 @@ import { expect, test } from "vitest"
 import { refreshFile } from "../../src/token-file/index.ts"
 import { type Tool, tool } from "./tool.ts"
 
-const OLD = join(import.meta.dirname, "left-by-0.4.0")
+const OLD = join(
+  import.meta.dirname,
+  "../../../../test/released/formats/refresh-once/journal-without-records",
+)
 
-async function leftBy040(what: "answer" | "none"): Promise<Tool & { readonly journal: string }> {
+async function onlyInJournal(
+  what: "answer" | "none",
+): Promise<Tool & { readonly journal: string }> {
   const one = await tool()
   const journal = join(dirname(one.file), ".credentials.json.refresh")
   copyFileSync(join(OLD, `${what}.json`), one.file)
@@ -23,9 +27,9 @@ test.each([
   ["the same login", "/work"],
   ["another login of the file", "/private"],
 ])(
-  "a response that 0.4.0 couldn't save gets into the file with the next call for %s",
+  "a response that only the journal has gets into the file with the next call for %s",
   async (_, at) => {
-    const { as, file, journal, options, tokens } = await leftBy040("answer")
+    const { as, file, journal, options, tokens } = await onlyInJournal("answer")
 
     await refreshFile(file, { ...options, fields: { at }, force: at === "/private" }).catch(
       () => {},
@@ -40,8 +44,8 @@ test.each([
   },
 )
 
-test("a refresh token whose response 0.4.0 has lost isn't sent while the access token lives", async () => {
-  const { as, file, options } = await leftBy040("none")
+test("a refresh token whose response the journal lacks isn't sent while the access token lives", async () => {
+  const { as, file, options } = await onlyInJournal("none")
   const work = { ...options, fields: { at: "/work" } }
 
   await expect(refreshFile(file, { ...work, force: true })).rejects.toMatchObject({
@@ -56,7 +60,7 @@ test.each([
   ["empty", () => ""],
   ["cut off", (text: string) => text.slice(0, 40)],
 ])("a file that is %s after a response couldn't be saved is repaired", async (_, damage) => {
-  const { file, options, tokens } = await leftBy040("answer")
+  const { file, options, tokens } = await onlyInJournal("answer")
   writeFileSync(file, damage(readFileSync(file, "utf8")))
 
   const { refresh_token } = await refreshFile(file, { ...options, fields: { at: "/work" } })
@@ -66,7 +70,7 @@ test.each([
 })
 
 test("an empty file has no login, and after a logout no token stays in the journal", async () => {
-  const { file, journal, options } = await leftBy040("answer")
+  const { file, journal, options } = await onlyInJournal("answer")
   rmSync(file)
   const error = { code: "LOGIN_REQUIRED" }
   await expect(refreshFile(file, options)).rejects.toMatchObject(error)
