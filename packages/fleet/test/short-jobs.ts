@@ -70,8 +70,7 @@ async function failedInRefresh({ cluster }: FailingStore, fail: () => unknown) {
     }
     const next = await openAccounts(options)
     onTestFinished(() => next.close())
-    if (left !== undefined)
-      await vi.waitFor(async () => expect((await next.getToken(left)).generation).toBe(2))
+    await expect.poll(async () => (await next.getToken("exit")).generation).toBe(2)
     for (const name of JOBS) {
       const { accessToken, generation } = await next.getToken(name)
       expect({ name, generation }).toEqual({ name, generation: 2 })

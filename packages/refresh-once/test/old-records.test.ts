@@ -30,9 +30,9 @@ function withRecords(format: string, state: string) {
   return { send, sent, refresh: () => clientOf(send, async () => {}).post(`${SERVER}/token`, form) }
 }
 
-const onLinux = test.runIf(process.platform === "linux")
+const isLinux = process.platform === "linux"
 
-onLinux.each([
+test.runIf(isLinux).each([
   ["records-in-second-folder", "state"],
   ["records-without-links", ".local/state"],
 ])("with %s, an old token is refreshed as the newest one", async (format, state) => {
@@ -42,7 +42,7 @@ onLinux.each([
   expect(sent).toEqual(["rt-2"])
 })
 
-onLinux(
+test.runIf(isLinux)(
   "records without links still lead to the newest token after a suspected logout",
   async () => {
     const { refresh, send, sent } = withRecords("records-without-links", ".local/state")

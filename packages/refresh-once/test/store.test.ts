@@ -212,8 +212,8 @@ test("a stored logout is spent, unless it is marked as not rotated", async () =>
   const stored = { r: '{"revoked":true,"spent":true,"isUnrotated":true}', s: '{"spent":true}' }
 
   for (const [token, record] of Object.entries(stored)) {
-    const { encrypt, key } = await nodeCipher.forToken(token)
-    await one.store.compareAndSet(key, null, await encrypt(record), 60_000)
+    const cipher = await nodeCipher.forToken(token)
+    await one.store.compareAndSet(cipher.key, null, await cipher.encrypt(record), 60_000)
   }
 
   expect(await settle(one.refresh("s"))).toBe("invalid_grant")
