@@ -268,12 +268,12 @@ describe("after a forward jump without a pause", () => {
         return 12 * MINUTE_MS
       },
     ],
-    "the refresh after a resend": [
-      { policy: { type: "confirm" } },
+    "the refresh after an early resend": [
+      {},
       async (home) => {
-        home.world.setRoute({ requestLost: 1 })
+        home.world.server.setFaults({ outage: { status: 500 } })
         await attempt(home)
-        home.world.setRoute({ requestLost: 0 })
+        home.world.server.setFaults({ outage: null })
         await home.until("it has resent", () => home.all("1.2"), 10 * MINUTE_MS)
         return REQUEST_LIFE_MS - 2_000
       },
