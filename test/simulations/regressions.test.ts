@@ -65,12 +65,13 @@ test("a token that an idempotent server has kept is not used for another API whi
   })
   await cluster.login(0, { targets: [notes] })
   const { server } = cluster.world
-  server.setFaults({ keepsToken: true })
-  cluster.world.setRoute({ requestLost: 1 })
+  server.setFaults({ keepsToken: true, outage: { status: 500 } })
   cluster.demand(0, true)
-  await cluster.until("the first request is stuck in the network", () => sentAtMs.length === 1)
-  cluster.world.setRoute({ requestLost: 0 })
-  await cluster.until("the second one is answered", () => cluster.all("2.2"), 10 * MINUTE_MS)
+  await cluster.until("the first request has left", () => sentAtMs.length === 1)
+  // It fails, and stays queued at the server.
+  await cluster.runFor(1_000)
+  server.setFaults({ outage: null })
+  await cluster.until("the second one is answered", () => cluster.all("2.2"), 10_000)
   server.setFaults({ keepsToken: false })
   const kept = server.currentOf(2)
 
