@@ -196,10 +196,7 @@ async function handOver<T>(
   const [settled] = await Promise.allSettled([Promise.resolve(tokens).then(take)])
   stop()
   if (reports.length > 0) return { isTaken: reports.includes(true), settled }
-  if (settled.status === "rejected" || settled.value === false) return { isTaken: false, settled }
-  // Sessions before 0.6.0 report nothing. They return their cached token if they keep their login.
-  const { accessToken, source } = (settled.value ?? {}) as Readonly<Record<string, unknown>>
-  return { isTaken: source !== "cache" || accessToken === tokens.access_token, settled }
+  return { isTaken: settled.status === "fulfilled" && settled.value !== false, settled }
 }
 
 /** @returns false if the file has another refresh token by now, which stays. */
