@@ -71,10 +71,11 @@ async function pairedDevices(
   const sessions = [first]
   try {
     await first.login({ tokens: await authority.mint() })
-    for (let count = 0; count < WARM_UPS; count += 1) await first.getToken({ mode: "force" })
     const { ticket } = await first.invite()
     await joinCluster({ ...options, ticket, profile: laptop })
     sessions.push(await openSession({ ...options, profile: laptop }))
+    // The lines of a hardened cluster are longer, so these follow the admission.
+    for (let count = 0; count < WARM_UPS; count += 1) await first.getToken({ mode: "force" })
     await Promise.all(sessions.map((session) => session.setWitnessStorage(url)))
   } finally {
     for (const session of sessions) await session.close()

@@ -65,7 +65,7 @@ function freezeSamples(directory: string): void {
 async function freezeStories(directory: string): Promise<void> {
   const stories = []
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const story = await storyOf(seed, seed % 3 === 0)
+    const story = await storyOf(seed)
     if (story !== null) stories.push(story)
   }
   const written = stories.map(({ clusterId, entries, isReal, start }) => ({

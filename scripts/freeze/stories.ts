@@ -5,11 +5,10 @@
 
 import type { AppEntry, Entry, Write } from "../../src/core/raft/types.ts"
 import { firstIdOf } from "../../src/core/refresh/state/members.ts"
-import { TODAY } from "../../cluster/simulate/world/member-release.ts"
 import type { Plan } from "../../cluster/simulate/story/plan.ts"
 import { type Listener, runSeed } from "../../cluster/simulate/story/story.ts"
-import { IGNORE_ALL, type SimulatedMember } from "../../cluster/simulate/world/watch.ts"
-import { CLUSTER, type World } from "../../cluster/simulate/world/world.ts"
+import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
+import { CLUSTER, foundersOf } from "../../cluster/simulate/world/world.ts"
 import { startOf, type Story } from "../../test/released/program.ts"
 
 /**
@@ -42,19 +41,15 @@ class Log {
 /**
  * Runs a seed until its faults end, and returns the longest log of a member. Null if no member has
  * a complete one.
- *
- * @param isHardened true if users raise the log to the newest level meanwhile.
  */
-export async function storyOf(seed: number, isHardened: boolean): Promise<Story | null> {
+export async function storyOf(seed: number): Promise<Story | null> {
   const logs = new Map<number, Log>()
   let plan: Plan | undefined
-  let members: readonly SimulatedMember[] = []
   const listener: Listener = {
-    listen(drawn, world: () => World) {
+    listen(drawn) {
       plan = drawn
       return {
         ...IGNORE_ALL,
-        started: () => (members = world().members),
         wrote(member, write) {
           const log = logs.get(member.at) ?? new Log()
           logs.set(member.at, log.write(write) ?? log)
@@ -62,17 +57,16 @@ export async function storyOf(seed: number, isHardened: boolean): Promise<Story 
       }
     },
   }
-  // The simulated users only harden a cluster in which several programs take part.
-  await runSeed(seed, listener, isHardened ? [TODAY, TODAY] : undefined)
+  await runSeed(seed, listener)
   const [longest = []] = [...logs.values()]
     .map(({ entries }) => entries)
     .toSorted((a, b) => b.length - a.length)
   if (plan === undefined || longest.length === 0) return null
-  const founders = members.slice(0, plan.voters + plan.learners).map(({ newcomer }) => ({
-    id: firstIdOf(newcomer.key),
-    name: newcomer.name,
-    capability: newcomer.capability,
-    encryptionKey: newcomer.encryptionKey,
+  const founders = foundersOf(plan).members.map(({ capability, encryptionKey, key, name }) => ({
+    id: firstIdOf(key),
+    name,
+    capability,
+    encryptionKey,
   }))
   return {
     clusterId: CLUSTER,

@@ -222,6 +222,7 @@ export class Member {
 
   #stopUnits(): void {
     this.login.stop()
+    this.membership.hardening.stop()
     this.membership.removedDevices.stop()
     this.replicatedLog.stop()
   }

@@ -414,10 +414,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   async admitMember(newcomer: Newcomer): Promise<Uint8Array> {
-    const admission = await this.#run("admit", { newcomer })
-    const isWeaker = newcomer.hybridKey === undefined && newcomer.capability !== "witness"
-    if (isWeaker && this.status().hardened === true) process.emitWarning(NO_HYBRID_KEY)
-    return admission
+    return this.#run("admit", { newcomer })
   }
 
   leave(): Promise<void> {
@@ -528,8 +525,3 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     if (status.cause === "removed") throw loginRequired(status)
   }
 }
-
-const NO_HYBRID_KEY =
-  "admitMember() did not get the new member's post-quantum key, so this " +
-  "hardened login is not protected against quantum computers: pass `await " +
-  "joining.describe()` instead of `joining.newcomer`"

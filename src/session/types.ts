@@ -279,13 +279,14 @@ export interface Session {
    */
   becomeWitness(): Promise<void>
   /**
-   * Hardens the cluster. From then on, full members sign the list of members and their keys, so
-   * that a malicious witness can't add its own key. This can't be undone, and locks out quorate
-   * 0.1.0 on every device. Does nothing if the cluster is already hardened.
+   * Hardens the cluster now. From then on, full members sign the list of members and their keys, so
+   * that a malicious witness can't add its own key. You rarely need this call: a single device
+   * hardens itself before it admits another, and an existing cluster once its leader has met every
+   * member. Does nothing if the cluster is already hardened.
    *
    * @param options.preview only checks whether hardening is possible.
-   * @throws QuorateError `UPDATE_NEEDED` (retryable), which lists the outdated devices; `DECLINED`
-   *   (refused) if this isn't a full member; `NO_QUORUM`.
+   * @throws QuorateError `UPDATE_NEEDED` (retryable), which lists the devices that weren't met yet;
+   *   `DECLINED` (refused) if this isn't a full member; `NO_QUORUM`.
    */
   harden(options?: { readonly preview?: boolean | undefined }): Promise<void>
   /**

@@ -121,7 +121,6 @@ case ${0##*/} in
         real "$@" >/dev/null
         ;;
       "login "*) real "$@" --import "$WORLD/response.json" ;;
-      "harden ") real harden --yes ;;
       # The server is the reader's own, and has a test with the plugin.
       "conformance "*) real conformance --help | grep -q -e "$2" ;;
       "invite "*) shift; invite "$@"; cat "$WORLD/ticket" ;;

@@ -198,10 +198,16 @@ describe("a device without the entry, beside a follower that has written it", ()
     const cluster = await Scenario.loggedIn({ ...options, members: 5, real: false })
     await cluster.runFor(MINUTE_MS)
     const leader = cluster.members.findIndex(({ id }) => id === cluster.status(0).leader)
-    const [follower, at] = [(leader + 1) % 5, (leader + 2) % 5]
+    const at = (leader + 2) % 5
     cluster.member(at).crash()
     cluster.demand(leader)
-    await cluster.until("it has the entry", () => cluster.state(follower).pair?.generation === 2)
+    // The first follower that writes the entry can't know of its commit.
+    const first = (): number =>
+      cluster.members.findIndex(
+        (one) => one.at !== leader && cluster.state(one).pair?.generation === 2,
+      )
+    await cluster.until("a follower has the entry", () => first() >= 0)
+    const follower = first()
     for (const other of cluster.members) if (other.at !== follower && other.at !== at) other.crash()
     await cluster.runFor(2 * HOUR_MS)
     expect(cluster.at(follower).token()?.generation).toBe(1)

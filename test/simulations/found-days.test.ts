@@ -103,7 +103,7 @@ const DAYS: Readonly<Record<string, string>> = {
     "three computers, no storage, m0 logs out, two months pass, m0 needs a token at once",
   "a captive portal doesn't confirm a revocation": "m0 revokes and meets a captive portal",
   "a lock request that loses the compare-and-swap is repeated at once":
-    "seed 7029, revokes families, m1 loses power with a new token, m0 has its token rejected, m1 waits through 15 s without the server",
+    "seed 7030, revokes families, m1 loses power with a new token, m0 has its token rejected, m1 waits through 15 s without the server",
   "a forced refresh ends the backoff after a proxy's rejection":
     "m0 meets a 407, m0 forces a refresh",
   "an outdated application that was logged out accepts the login that it asks for":

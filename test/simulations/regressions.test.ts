@@ -88,8 +88,6 @@ test("a read-only member that had to postpone its snapshot restarts with the new
   const cluster = await Scenario.loggedIn()
   const reader = await cluster.admit(0, "owner-only")
   await cluster.runFor(MINUTE_MS)
-  await cluster.finish(cluster.at(0).run("harden", { preview: false }))
-  await cluster.runFor(MINUTE_MS)
   const before = cluster.status(reader).generation
   cluster.demand(0, true)
   await cluster.until("the reader has the pair", () => cluster.status(reader).generation > before)

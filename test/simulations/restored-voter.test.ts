@@ -152,9 +152,11 @@ test("an image without any sign sends nothing beside a peer that has only follow
 test.each([false, true])(
   "a witness that joined after the backup doesn't block recover (hardened: %s)",
   async (isHardened) => {
-    const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
-    await cluster.runFor(MINUTE_MS)
-    if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
+    const cluster = await Scenario.loggedIn({
+      members: 1,
+      learners: 1,
+      hasAbsentFounder: !isHardened,
+    })
     await cluster.runFor(MINUTE_MS)
     const backup = cluster.member(0).disk.image()
     await cluster.admit(0, "witness")

@@ -62,7 +62,8 @@ test("a leave that runs out of time at a slower storage can be repeated", async 
   const { home, leader } = household
   await expect(home.finish(EXITS.leaves(leader))).rejects.toMatchObject({ code: "NO_QUORUM" })
 
-  await home.finish(EXITS.leaves(leader))
+  // Depending on the election timeouts, it takes one or two more calls.
+  await home.finish(EXITS.leaves(leader).catch(() => EXITS.leaves(leader)))
 
   expect(leader.status().cause).toBe("removed")
   await expectNewTokens(household)

@@ -15,7 +15,13 @@ export interface ScenarioOptions
     RefreshPolicyOptions,
     Pick<
       WorldOptions,
-      "clocks" | "hasStorageWitness" | "learners" | "programs" | "real" | "watch"
+      | "clocks"
+      | "hasAbsentFounder"
+      | "hasStorageWitness"
+      | "learners"
+      | "programs"
+      | "real"
+      | "watch"
     > {
   /** How many voters found the cluster. @defaultValue 3 */
   readonly members?: number

@@ -13,6 +13,8 @@ import type { ClusterStatus } from "../../../src/core/ports/coordinator.ts"
 import type { HardState } from "../../../src/core/raft/types.ts"
 import { refreshPolicyOf } from "../../../src/core/refresh/planner/refresh-policy.ts"
 import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
+import { firstIdOf } from "../../../src/core/refresh/state/members.ts"
+import { HYBRID_MEMBERS_MAX } from "../../../src/core/refresh/state/token-keys.ts"
 import type { Capability, ClusterState } from "../../../src/core/refresh/types.ts"
 import { standbyHooks } from "../../../src/session/standby/member-hooks.ts"
 import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
@@ -32,6 +34,8 @@ import {
   commandMethods,
   type SimulatedCoordinator,
 } from "../world/coordinator.ts"
+import { loadHybridKeys } from "../world/crypto.ts"
+import { TODAY } from "../world/member-release.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"
 import { IGNORE_ALL, type SimulatedMember, watchWithBoth } from "../world/watch.ts"
 import { simulatedWorld, type World } from "../world/world.ts"
@@ -177,6 +181,7 @@ export class Scenario {
   }
 
   async #run(holds: () => boolean, endMs: number, afterEvent?: typeof settled): Promise<boolean> {
+    if (this.#options.real !== false) await loadHybridKeys()
     await settled()
     while (!holds()) {
       const nextMs = this.world.scheduler.nextAtMs()
@@ -324,8 +329,19 @@ export class Scenario {
     await this.until("there is a leader", () =>
       this.running.every((one) => one.status().leader !== null),
     )
+    await this.until("the cluster has hardened itself", () => !this.#isHardening())
     await this.login(0)
     await this.until("all have the login", () => this.all("1.1"))
+  }
+
+  /** True while founders that all run today's program raise the level and make hybrid keys. */
+  #isHardening(): boolean {
+    const { absentFounder, members } = this.world
+    if (absentFounder !== null || members.length < 2 || members.length > HYBRID_MEMBERS_MAX)
+      return false
+    if (members.some(({ program }) => program !== TODAY)) return false
+    const statuses = this.running.map((one) => one.status())
+    return statuses.some((one) => one.hardened !== true || one.withoutHybridKey !== undefined)
   }
 
   /** Makes a new shared login, with a new grant at the server. */
@@ -393,8 +409,7 @@ export class Scenario {
   async admit(by: Who, capability: Capability = "full", name?: string): Promise<number> {
     const member = this.world.arrive()
     this.#house(member)
-    const isHardened = this.member(by).coordinator?.status().hardened === true
-    const hybridKey = isHardened ? await member.hybridKey() : undefined
+    const hybridKey = await member.hybridKey()
     const newcomer = { ...member.newcomer, capability, hybridKey, name: name ?? nameOf(member) }
     member.enter(await this.finish(this.#commandsOf(by).admit(newcomer)))
     await this.#launch(member)
@@ -519,6 +534,11 @@ export class Scenario {
     const key = publicKeyFromMemberId(id)
     const known = this.status(by).members.find((one) => publicKeyFromMemberId(one.id) === key)
     return this.ask(by, (one) => one.remove(known?.id ?? id, true))
+  }
+
+  /** See `WorldOptions.hasAbsentFounder`. A refresh follows, as after every removal. */
+  removeAbsentFounder(by: Who): Promise<void> {
+    return this.ask(by, (one) => one.remove(firstIdOf(this.world.absentFounder ?? ""), false))
   }
 
   /** Has the server revoke the login, without a logout. */

@@ -11,10 +11,10 @@ export type Watched = Pick<
   World,
   "coming" | "members" | "network" | "programs" | "replicas" | "scheduler" | "server"
 > &
-  Partial<Pick<World, "storage">>
+  Partial<Pick<World, "absentFounder" | "storage">>
 
 /** The number of a rule in `docs/internals/invariants.md`, or the name of another one. */
-export type Invariant = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | "no false copy"
+export type Invariant = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | "no false copy"
 
 export interface Checking {
   readonly rules: Rules

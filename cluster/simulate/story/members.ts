@@ -91,10 +91,11 @@ export class SimulatedMembers {
     note(`${nameOf(by)} invites ${nameOf(newcomer)}, ${invited.capability}`)
     ask("invitation", async () => {
       const { capability } = invited
-      const isHardened = coordinator.status().hardened === true
+      // `joining.newcomer` has no hybrid key. Such a member publishes it later.
+      const hybridKey = invitation % 2 === newcomer.at % 2 ? await newcomer.hybridKey() : undefined
       const admission = await coordinator.admit({
         ...newcomer.newcomer,
-        ...(isHardened && { hybridKey: await newcomer.hybridKey() }),
+        hybridKey,
         capability,
       })
       if (invited.invitation !== invitation || newcomer.enrolled) return

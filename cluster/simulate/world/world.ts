@@ -40,6 +40,12 @@ export interface WorldOptions extends RefreshPolicyOptions {
   readonly voters: number
   /** @defaultValue 0 */
   readonly learners?: number | undefined
+  /**
+   * True adds a founding witness that never runs. No member meets it, so the cluster isn't hardened
+   * until it is removed. It is not in `members`.
+   * @defaultValue false
+   */
+  readonly hasAbsentFounder?: boolean | undefined
   readonly policy: ReplayPolicy
   readonly lifetimeSeconds: number
   /** The maximum time for a request to reach the server, in ms. @defaultValue 140_000 */
@@ -83,6 +89,8 @@ export interface World {
   readonly programs: readonly MemberRelease[]
   /** The members, in order of creation. */
   readonly members: readonly SimulatedMember[]
+  /** The key of the founder that never runs. Null if there is none. */
+  readonly absentFounder: string | null
   /** Everything that has a copy of the log: the members, and each storage witness so far. */
   readonly replicas: readonly SimulatedMember[]
   /** The storage of the storage witness. Null if there is none. */
@@ -110,6 +118,8 @@ export interface World {
 export const CLUSTER: string = "5eed".repeat(8)
 /** Storage witnesses are numbered from here, so traces name them m100, m101 and so on. */
 const FIRST_WITNESS_AT = 100
+/** The number of the founder that never runs. */
+const ABSENT_AT = 99
 const CODEC_EVERY = 8
 /** How many promises may follow one another after an event, with a margin. */
 const SETTLING_TICKS = 24
@@ -128,6 +138,7 @@ class Simulation implements World, ProfileWorld {
   readonly network: SimulatedNetwork
   readonly server: SimulatedServer
   readonly members: Profile[] = []
+  readonly absentFounder: string | null
   readonly replicas: Profile[] = []
   readonly storage: SimulatedStorage | null
   readonly #byId = new Map<MemberId, Profile>()
@@ -177,8 +188,9 @@ class Simulation implements World, ProfileWorld {
       return bytes
     }
     this.#crypto = { ...crypto, randomBytes }
-    this.#founders = foundersOf(options.voters, learners)
-    for (const _ of this.#founders.members) {
+    this.#founders = foundersOf(options)
+    this.absentFounder = this.#founders.members[options.voters + learners]?.key ?? null
+    for (let at = 0; at < options.voters + learners; at += 1) {
       this.arrive().disk.openStorage().bootstrap(founderRaftState(this.#founders))
     }
   }
@@ -300,9 +312,14 @@ function founderOf(at: number, role: FoundingMember["role"]): FoundingMember {
   return { key, name: `m${at}`, encryptionKey, addresses: [], role, capability: "full" }
 }
 
-function foundersOf(voters: number, learners: number): MembersFile {
+export function foundersOf({
+  hasAbsentFounder = false,
+  learners = 0,
+  voters,
+}: Pick<WorldOptions, "hasAbsentFounder" | "learners" | "voters">): MembersFile {
   const members = Array.from({ length: voters + learners }, (_, at) =>
     founderOf(at, at < voters ? "voter" : "learner"),
   )
+  if (hasAbsentFounder) members.push({ ...founderOf(ABSENT_AT, "learner"), capability: "witness" })
   return { clusterId: CLUSTER, members }
 }

@@ -72,11 +72,13 @@ export interface Joining extends Closable {
   readonly identity: Identity
   /**
    * Returns the data that an existing member needs:
-   * `session.admitMember(await joining.describe())`. A member that runs 0.1.0 rejects it, and needs
-   * `newcomer` instead.
+   * `session.admitMember(await joining.describe())`.
    */
   describe(): Promise<Newcomer>
-  /** The result of `describe()` without the post-quantum key, for a member that runs 0.1.0. */
+  /**
+   * The result of `describe()` without the post-quantum key. The new member then publishes that key
+   * itself, and post-quantum encryption pauses until the refresh after that.
+   */
   readonly newcomer: Newcomer
   /**
    * Completes the join with what `admitMember` returned. Then open the profile as usual.

@@ -48,12 +48,12 @@ test("when the leader is a witness, another member makes the new keys after a re
     [leaves, stays].every((at) => cluster.at(at).token()?.generation === 2),
   )
   expect(cluster.status(stays).leader).toBe(cluster.member(witness).id)
-  expect(keyOfHead(cluster, witness)).toBe(2)
+  expect(keyOfHead(cluster, witness)).toBe(3)
 
   await cluster.finish(cluster.at(leaves).leave())
   cluster.demand(stays)
   await cluster.until("it refreshed", () => cluster.at(stays).token()?.generation === 3)
-  await cluster.until("the witness has a pair under them", () => keyOfHead(cluster, witness) === 3)
+  await cluster.until("the witness has a pair under them", () => keyOfHead(cluster, witness) === 4)
   expect(cluster.world.server.counts).toMatchObject({ refreshes: 2, sentTwice: 0 })
 })
 

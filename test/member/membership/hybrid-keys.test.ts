@@ -1,15 +1,14 @@
-// After `quorate harden` the token keys are wrapped so that a future quantum computer can't read
+// In a hardened cluster the token keys are wrapped so that a future quantum computer can't read
 // them in recorded traffic. A single old wrap would make that useless, so these tests look at every
 // wrap of the newest keys.
 
 import { expect, test } from "vitest"
 import { HYBRID_WRAP_TAG } from "../../../src/core/refresh/state/token-keys.ts"
-import { loadHybridKeys } from "../../../cluster/simulate/world/crypto.ts"
 import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
+/** Removes the founder that was never met, so that the cluster hardens itself. */
 async function harden(cluster: Scenario): Promise<void> {
-  await loadHybridKeys()
-  await cluster.finish(cluster.at(0).run("harden", { preview: false }))
+  await cluster.removeAbsentFounder(0)
   await cluster.runFor(5_000)
 }
 
@@ -28,11 +27,11 @@ async function refreshed(cluster: Scenario, head: string): Promise<void> {
 }
 
 test("a hardened cluster encrypts its next tokens under keys with hybrid wraps alone, which every member opens", async () => {
-  const cluster = await Scenario.loggedIn()
+  const cluster = await Scenario.loggedIn({ hasAbsentFounder: true })
   const before = algorithms(cluster)
   await harden(cluster)
 
-  await refreshed(cluster, "1.2")
+  await refreshed(cluster, "1.3")
   const made = cluster.state(0).keys.length
   await cluster.runFor(600_000)
 
@@ -45,7 +44,6 @@ test("a hardened cluster encrypts its next tokens under keys with hybrid wraps a
 
 test("a device that joins a hardened cluster gets hybrid wraps, and the token keys stay as they are", async () => {
   const cluster = await Scenario.loggedIn()
-  await harden(cluster)
   const { number } = cluster.state(0).keys.at(-1) ?? {}
 
   const newcomer = await cluster.admit(1)
@@ -64,7 +62,6 @@ test("a device that joins a hardened cluster gets hybrid wraps, and the token ke
 
 test("an owner-only device and a witness leave a hardened cluster's wraps hybrid", async () => {
   const cluster = await Scenario.loggedIn()
-  await harden(cluster)
 
   await cluster.admit(0, "owner-only")
   await cluster.admit(0, "witness")
@@ -76,11 +73,11 @@ test("an owner-only device and a witness leave a hardened cluster's wraps hybrid
     HYBRID_WRAP_TAG,
     HYBRID_WRAP_TAG,
   ])
-  expect(cluster.status(0).withoutHybridKey).toEqual([])
+  expect(cluster.status(0).withoutHybridKey).toBeUndefined()
 })
 
 test("a device that sleeps while the cluster is hardened is named, and its return brings hybrid wraps for all", async () => {
-  const cluster = await Scenario.loggedIn()
+  const cluster = await Scenario.loggedIn({ hasAbsentFounder: true })
   cluster.member(2).sleep()
   await cluster.runFor(5_000)
   await harden(cluster)
@@ -90,12 +87,11 @@ test("a device that sleeps while the cluster is hardened is named, and its retur
   await cluster.until("the wraps are hybrid", () => !algorithms(cluster).includes(1))
 
   expect(asleep).toEqual({ wraps: [1, 1, 1, 1, 1, 1], names: [cluster.member(2).id] })
-  await refreshed(cluster, "1.2")
+  await refreshed(cluster, "1.3")
 })
 
 test("a member opens its hybrid wraps after a restart", async () => {
   const cluster = await Scenario.loggedIn()
-  await harden(cluster)
   await refreshed(cluster, "1.2")
   for (const member of cluster.members) member.crash()
 
@@ -107,7 +103,6 @@ test("a member opens its hybrid wraps after a restart", async () => {
 
 test("a removed device gets none of the next token keys, whose wraps are hybrid", async () => {
   const cluster = await Scenario.loggedIn()
-  await harden(cluster)
   const { id } = cluster.member(2)
 
   await cluster.finish(cluster.at(0).run("remove", { member: id, holderIsGone: false }))
@@ -118,7 +113,6 @@ test("a removed device gets none of the next token keys, whose wraps are hybrid"
 
 test("a hardened cluster that continues without its quorum has hybrid wraps, for those too that come back", async () => {
   const cluster = await Scenario.loggedIn()
-  await harden(cluster)
   await refreshed(cluster, "1.2")
   for (const at of [1, 2]) cluster.member(at).crash()
   await cluster.runFor(5_000)

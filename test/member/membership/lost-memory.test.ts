@@ -35,8 +35,10 @@ test.each(["full", "witness"])(
     )
     await cluster.runFor(5_000)
     cluster.member(a).restore(image)
-    cluster.member(b).start()
     cluster.member(a).start()
+    // Long enough to reach the member that knows better, and too short for an election.
+    await cluster.runFor(300)
+    cluster.member(b).start()
     await cluster.runFor(90_000)
 
     expect(cluster.world.server.counts).toMatchObject({ sentTwice: 0, revoked: 0 })

@@ -20,14 +20,17 @@ async function replaced(
   newcomers: readonly Capability[],
   goes: "leaves" | "is removed" = "leaves",
   program = TODAY,
-  isHardened = false,
+  hasAbsentFounder = false,
 ): Promise<Scenario> {
   const programs = [program]
-  const cluster = await Scenario.loggedIn({ members: 1, lifetimeSeconds: 3_600, programs })
+  const cluster = await Scenario.loggedIn({
+    members: 1,
+    lifetimeSeconds: 3_600,
+    programs,
+    hasAbsentFounder,
+  })
   for (let at = 1; at < devices; at += 1) await cluster.admit(0)
   await cluster.until("all have the login", () => cluster.all("1.1"))
-  await cluster.runFor(MINUTE_MS)
-  if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(MINUTE_MS)
   const old = devices - 1
   for (let at = 0; at < old; at += 1) {
@@ -39,7 +42,7 @@ async function replaced(
   let newest = old
   for (const capability of newcomers) {
     newest = await cluster.admit(newest, capability)
-    const isIn = (): boolean => cluster.status(newest).members.length === newest + 1
+    const isIn = (): boolean => cluster.status(newest).members.some(({ self }) => self)
     await cluster.until("the new one is in", isIn)
     await cluster.runFor(MINUTE_MS)
   }
@@ -66,13 +69,14 @@ test.each(["leaves", "is removed"] as const)(
   },
 )
 
-test("a laptop that was off finds the new computer of a hardened cluster", async () => {
+test("a laptop that was off finds the new computer of a cluster that isn't hardened", async () => {
   const cluster = await replaced(2, ["full"], "leaves", TODAY, true)
   cluster.member(0).start()
 
   await cluster.runFor(2 * MINUTE_MS)
 
-  expect(cluster.status(0)).toMatchObject({ hardened: true, stage: "ready", quorum: true })
+  expect(cluster.status(0)).toMatchObject({ stage: "ready", quorum: true })
+  expect(cluster.status(0).hardened).toBeUndefined()
   expect(new Set(cluster.heads()).size).toBe(1)
 })
 

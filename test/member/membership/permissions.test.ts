@@ -17,9 +17,9 @@ import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 /** Sends the leader an entry that this member signed, and waits for the result. */
 async function says(cluster: Scenario, at: number, entry: LogEntry): Promise<void> {
   const { id: by } = cluster.member(at)
-  const after = newestPosition(cluster.state(at).auditLog)
+  const { auditLog, level } = cluster.state(at)
   const identity = identityFrom(createHash("sha512").update(`member ${at}`).digest())
-  const mark = { by, atMs: 1_800_000_000_000, after }
+  const mark = { by, atMs: 1_800_000_000_000, after: newestPosition(auditLog), level }
   const data = signEntry(entry, mark, CLUSTER, { crypto: nodeCrypto, identity })
   cluster.member(at).crash()
   const transport = cluster.world.network.transport(by)

@@ -141,8 +141,8 @@ test("a pair that was received before a removal and committed after it is encryp
   await cluster.runFor(1_000)
 
   const { keys, pair } = cluster.state(0)
-  expect(keys.at(-1)?.number).toBe(2)
-  expect([pair?.accessBox.key, pair?.refreshBox.key]).toEqual([2, 2])
+  expect(keys.at(-1)?.number).toBe(3)
+  expect([pair?.accessBox.key, pair?.refreshBox.key]).toEqual([3, 3])
   expect(cluster.world.server.counts).toMatchObject({ posts: 1, sentTwice: 0, revoked: 0 })
 })
 
@@ -182,7 +182,7 @@ async function saved(cluster: Scenario): Promise<unknown> {
   return { heads: others(cluster), key, ...cluster.world.server.counts }
 }
 
-const SAVED = { heads: ["1.3", "1.3", "1.3"], key: 2, refreshes: 2, sentTwice: 0, revoked: 0 }
+const SAVED = { heads: ["1.3", "1.3", "1.3"], key: 3, refreshes: 2, sentTwice: 0, revoked: 0 }
 
 describe("the pair that a removed member's refresh worker still brings", () => {
   test("a removed member hands in the pair of its last refresh, and keeps no token itself", async () => {

@@ -50,7 +50,6 @@ async function commit(cluster: Scenario, at: number, id: string, data: Uint8Arra
 
 test("members stop at a log level that they cannot read, say why, and do not start again", async () => {
   const cluster = await Scenario.loggedIn()
-  await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(5_000)
 
   await commit(cluster, 2, "level.3.x", levelEntry(cluster, 2, 3))
@@ -70,7 +69,8 @@ test.each<[string, string, number, number]>([
   ["under a name that hides it", "x", 2, 2],
   ["that another member signed", "level.2.x", 2, 1],
 ])("a log level entry %s is ignored", async (_, id, level, signer) => {
-  const cluster = await Scenario.loggedIn()
+  const cluster = await Scenario.loggedIn({ hasAbsentFounder: true })
+  cluster.waive(13, "the test forges the entry")
 
   await commit(cluster, 2, id, levelEntry(cluster, 2, level, signer))
   cluster.demand(0, true)
@@ -80,7 +80,7 @@ test.each<[string, string, number, number]>([
 })
 
 test("a member that does not hold the login cannot raise the log level", async () => {
-  const cluster = await Scenario.loggedIn()
+  const cluster = await Scenario.loggedIn({ hasAbsentFounder: true })
   const at = await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
 

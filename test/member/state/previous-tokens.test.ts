@@ -376,5 +376,5 @@ test("a pair under keys that a removed member knows is encrypted again with the 
   await cluster.until("it is encrypted again", () => cluster.heads()[0] === "1.4")
 
   const { keys, pair } = cluster.state(0)
-  expect([keys.at(-1)?.number, pair?.accessBox.key, pair?.refreshBox.key]).toEqual([2, 2, 2])
+  expect([keys.at(-1)?.number, pair?.accessBox.key, pair?.refreshBox.key]).toEqual([3, 3, 3])
 })

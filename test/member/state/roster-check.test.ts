@@ -1,4 +1,4 @@
-// After `quorate harden` the members that may refresh vouch for all devices, their keys and the
+// In a hardened cluster the members that may refresh vouch for all devices, their keys and the
 // server. Snapshots aren't signed, and a witness that leads may send one. It must not be able to
 // add a device or keys of its own.
 
@@ -14,10 +14,8 @@ const THEIRS = "b".repeat(43)
 
 /** Makes a cluster of two devices and a witness. */
 async function witnessed(isHardened: boolean): Promise<{ cluster: Scenario; witness: number }> {
-  const cluster = await Scenario.loggedIn({ members: 2 })
+  const cluster = await Scenario.loggedIn({ members: 2, hasAbsentFounder: !isHardened })
   const witness = await cluster.admit(0, "witness")
-  await cluster.runFor(5_000)
-  if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(5_000)
   return { cluster, witness }
 }
@@ -86,9 +84,8 @@ test.each([
   ["does not believe", true],
   ["believes at first, before the cluster is hardened,", false],
 ])("a new device %s what a witness alone says of the members", async (_, isHardened) => {
-  const cluster = await Scenario.loggedIn()
+  const cluster = await Scenario.loggedIn({ hasAbsentFounder: !isHardened })
   await cluster.finish(cluster.at(2).renounce())
-  if (isHardened) await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(5_000)
   const newcomer = cluster.world.arrive()
   const admitted = cluster.at(0).admit(newcomer.newcomer)
@@ -109,8 +106,6 @@ test.each([
 test("a device that was away learns from a lone witness which devices were admitted meanwhile", async () => {
   const cluster = await Scenario.loggedIn()
   await cluster.finish(cluster.at(2).renounce())
-  await cluster.runFor(5_000)
-  await cluster.finish(cluster.at(0).run("harden", { preview: false }))
   await cluster.runFor(5_000)
   cluster.member(1).crash()
   // This device leaves again at once. If it stayed, it would get the vote of the one that is away.

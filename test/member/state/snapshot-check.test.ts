@@ -47,7 +47,7 @@ function snapshotOf(
 test.each<Capability>(["witness", "owner-only"])(
   "a learner that is %s cannot change the token endpoint of a laptop that reaches no other device",
   async (capability) => {
-    const cluster = await Scenario.loggedIn({ members: 2 })
+    const cluster = await Scenario.loggedIn({ members: 2, hasAbsentFounder: true })
     const at = await cluster.admit(0, capability)
     await cluster.runFor(5_000)
     cluster.member(1).crash()
@@ -144,7 +144,7 @@ describe("a member rejects a snapshot in which", () => {
   ]
 
   test.each(lies)("a member rejects a snapshot in which %s", async (_, forge) => {
-    const cluster = await Scenario.loggedIn({ members: 2 })
+    const cluster = await Scenario.loggedIn({ members: 2, hasAbsentFounder: true })
     const witness = await cluster.admit(0, "witness")
     const gone = await cluster.admit(0)
     await cluster.runFor(5_000)
@@ -164,7 +164,7 @@ describe("a member rejects a snapshot in which", () => {
 })
 
 test("a member accepts a snapshot from a witness that contradicts nothing it knows", async () => {
-  const cluster = await Scenario.loggedIn({ members: 2 })
+  const cluster = await Scenario.loggedIn({ members: 2, hasAbsentFounder: true })
   const witness = await cluster.admit(0, "witness")
   await cluster.runFor(5_000)
   cluster.member(1).crash()
