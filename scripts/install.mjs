@@ -10,8 +10,9 @@ import { createInterface } from "node:readline"
 
 import { isNodeMissing, NODE_PROBLEM, restoreNodeCommand } from "./node/own.mjs"
 
-/** The build, with which each installation ends, copies the lock file. */
-const BUILT_OF = "dist/checkout/package-lock.json"
+/** npm's own record of what it has installed. */
+const INSTALLED = "node_modules/.package-lock.json"
+const BUILD = "node scripts/prepare.mjs --installed"
 const LOOK_MS = 500
 /**
  * Where nothing can be drawn over, such as in a log, there is a new line only at each of these
@@ -20,22 +21,23 @@ const LOOK_MS = 500
 const STEP_PERCENT = 25
 const WIDTH = 40
 
-const isInstalled =
-  existsSync("node_modules/.package-lock.json") &&
-  existsSync(BUILT_OF) &&
-  readFileSync(BUILT_OF).equals(readFileSync("package-lock.json"))
+const locked = Object.entries(packagesOf("package-lock.json")).filter(([path]) =>
+  path.startsWith("node_modules/"),
+)
+const installed = existsSync(INSTALLED) ? packagesOf(INSTALLED) : {}
+// Optional packages may be for another system.
+const isInstalled = locked.every(([path, { optional, version }]) =>
+  path in installed ? installed[path].version === version : optional,
+)
 // This comes first, because npm would fetch the checkout's Node again if its command is missing.
 restoreNodeCommand()
 if (isInstalled && isNodeMissing()) fail(NODE_PROBLEM)
-else if (isInstalled) run("node scripts/build.ts", "inherit")
+else if (isInstalled) run(BUILD, "inherit")
 else {
   process.stdout.write("Setting up this checkout, once. It takes some minutes.\n")
   const progress = showProgress()
   // With `ignore-scripts`, npm doesn't run the second step by itself.
-  const npm = run(
-    "npm install --no-progress --loglevel=http && node scripts/prepare.mjs --installed",
-    "pipe",
-  )
+  const npm = run(`npm install --no-progress --loglevel=http && ${BUILD}`, "pipe")
   const errors = []
   createInterface({ input: npm.stderr }).on("line", (line) => {
     if (line.startsWith("npm http")) progress.lookedUp()
@@ -48,6 +50,10 @@ else {
     if (existsSync("node_modules/esbuild") && isNodeMissing()) fail(NODE_PROBLEM)
     else process.stderr.write(errors.join(""))
   })
+}
+
+function packagesOf(lockFile) {
+  return JSON.parse(readFileSync(lockFile, "utf8")).packages
 }
 
 function fail(line) {
@@ -69,10 +75,8 @@ function run(command, stderr) {
  * builds this one.
  */
 function showProgress() {
-  const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"))
-  // Optional packages may be for another system, and links are no packages.
-  const files = Object.entries(packages)
-    .filter(([path, { link, optional }]) => path.startsWith("node_modules/") && !link && !optional)
+  const files = locked
+    .filter(([, { link, optional }]) => !link && !optional)
     .map(([path]) => `${path}/package.json`)
   const { isTTY } = process.stdout
   let lookedUp = 0
