@@ -12,6 +12,7 @@ import {
   usageError,
 } from "../../core/base/errors.ts"
 import { isCauseCode } from "../../core/oauth/cause.ts"
+import { awsEndpoint } from "../http/aws-endpoint.ts"
 import { sendSmallRequest } from "../http/small-request.ts"
 import { parseTarget } from "../http/target.ts"
 import { withConnectionHint } from "../http/proxy.ts"
@@ -83,11 +84,9 @@ export async function assumeRole(role: Role, token: string): Promise<RoleCredent
  * China, GovCloud and the European cloud don't accept them either.
  */
 export function endpointOfRegion(): string {
-  const { AWS_DEFAULT_REGION: usual, AWS_REGION: region = usual } = process.env
-  const [, cloud] = /^([a-z]+)(?:-[a-z]+)+-\d+$/.exec(region ?? "") ?? []
-  if (cloud === undefined) return "https://sts.amazonaws.com"
-  const domain = { cn: "com.cn", eusc: "eu" }[cloud] ?? "com"
-  return `https://sts.${region}.amazonaws.${domain}`
+  const { AWS_DEFAULT_REGION: usual = "", AWS_REGION: region = usual } = process.env
+  const isRegion = /^[a-z]+(?:-[a-z]+)+-\d+$/.test(region)
+  return isRegion ? awsEndpoint("sts", region) : "https://sts.amazonaws.com"
 }
 
 function parseAnswer(status: number, text: string): RoleCredentials | null {

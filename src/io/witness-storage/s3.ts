@@ -16,6 +16,7 @@ import {
   StorageError,
   type WitnessStorage,
 } from "../../core/ports/witness-storage.ts"
+import { awsEndpoint } from "../http/aws-endpoint.ts"
 import { sendSmallRequest, usesProxy } from "../http/small-request.ts"
 import { detailOver } from "../../core/status/storage-texts.ts"
 import { RateLimitError } from "./rate-limit.ts"
@@ -59,7 +60,7 @@ export function s3Storage(
 ): WitnessStorage {
   const { hostname: bucket, pathname, searchParams } = new URL(url)
   const region = searchParams.get("region") ?? "us-east-1"
-  const endpoint = searchParams.get("endpoint") ?? `https://s3.${region}.amazonaws.com`
+  const endpoint = searchParams.get("endpoint") ?? awsEndpoint("s3", region)
   const path = [bucket, ...pathname.split("/"), name].filter(Boolean).join("/")
   const address = `${endpoint.replace(/\/+$/, "")}/${path}`
 

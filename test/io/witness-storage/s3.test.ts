@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto"
 
+import { AwsV4Signer } from "aws4fetch"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { OBJECT_BYTES_MAX } from "../../../src/core/ports/witness-storage.ts"
@@ -187,4 +188,18 @@ test("the debug log has each call with its result and duration, and no key", asy
     "storage write: result=conflict",
     'storage read: result=denied error="S3: HTTP 403 AccessDenied: ***"',
   ])
+})
+
+test.for([
+  ["eu-central-1", "s3.eu-central-1.amazonaws.com"],
+  ["cn-north-1", "s3.cn-north-1.amazonaws.com.cn"],
+  ["eusc-de-east-1", "s3.eusc-de-east-1.amazonaws.eu"],
+])("a bucket in %s is at %s", async ([region, host]) => {
+  // Nothing is sent, because the signature fails.
+  const sign = vi.spyOn(AwsV4Signer.prototype, "sign").mockRejectedValue(new Error("unsigned"))
+  onTestFinished(() => sign.mockRestore())
+
+  await expect(open(`s3://bucket/key?region=${region}`).read()).rejects.toThrow("unsigned")
+
+  expect(sign.mock.contexts).toMatchObject([{ url: { host } }])
 })
