@@ -4,6 +4,8 @@
 
 import { isQuorateError, retryableError, refusedError } from "#base/errors"
 import { quoteUrl } from "#base/shown-url"
+import { isOutage } from "#oauth/answers/http-status"
+import { unreachableHostOf } from "#internal/core/refresh/causes"
 import { discover, namesOtherTenant, type ServerMetadata } from "#internal/io/oauth/metadata"
 import {
   type Challenge,
@@ -57,8 +59,7 @@ export async function findLogin(
     refuseWithoutPkce(issuer, server.code_challenge_methods_supported)
     return { api, challenge, issuer, server, endpoints: {} }
   } catch (error) {
-    const isMissing = isQuorateError(error) && error.code === "DISCOVERY_FAILED"
-    if (api.issuer !== null || !isMissing) throw error
+    if (api.issuer !== null || !showsMissingMetadata(error)) throw error
     // If a server has no metadata, the protocol of 2025-03-26 says where its endpoints are, and
     // that they accept PKCE.
     return {
@@ -69,6 +70,13 @@ export async function findLogin(
       endpoints: { authorizationEndpoint: `${named}/authorize`, tokenEndpoint: `${named}/token` },
     }
   }
+}
+
+/** An outage or a failed connection doesn't show whether the server has metadata. */
+function showsMissingMetadata(error: unknown): boolean {
+  if (!isQuorateError(error) || error.code !== "DISCOVERY_FAILED") return false
+  const { statusCause = "" } = error
+  return !isOutage(statusCause) && unreachableHostOf(statusCause) === null
 }
 
 const NO_CHALLENGE: Challenge = { metadataUrl: null, scope: null }

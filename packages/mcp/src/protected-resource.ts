@@ -11,8 +11,9 @@ import {
   WWWAuthenticateChallengeError,
 } from "oauth4webapi"
 
-import { refusedError, retryableError } from "#base/errors"
+import { QuorateError, refusedError, retryableError } from "#base/errors"
 import { quoteUrl } from "#base/shown-url"
+import { causeOfStatus, isOutage } from "#oauth/answers/http-status"
 import { isJsonObject, parseJson } from "#oauth/json"
 import { errorCodeFor } from "#internal/io/oauth/metadata"
 import { sendSmallRequest } from "#http/small-request"
@@ -68,8 +69,9 @@ export async function readChallenge(header: string): Promise<Challenge> {
 
 /**
  * @param url the API's address.
- * @throws QuorateError `DISCOVERY_FAILED` if the API can't be reached. `LOGIN_FAILED` if the API
- *   says that it has another address, or if its authorization server has no secure address.
+ * @throws QuorateError `DISCOVERY_FAILED` if the API can't be reached, or has an outage.
+ *   `LOGIN_FAILED` if the API says that it has another address, or if its authorization server has
+ *   no secure address.
  */
 export async function protectedResource(
   url: URL,
@@ -82,25 +84,34 @@ export async function protectedResource(
     `${url.origin}${WELL_KNOWN}${path}`,
     `${url.origin}${WELL_KNOWN}`,
   ]
+  const failures: string[] = []
   for (const documentUrl of new Set(documentUrls)) {
     if (documentUrl === null || !isEndpointAllowedForIssuer(url.href, documentUrl)) continue
     const document = await documentAt(documentUrl, url, signal)
-    if (document !== null) return checkDocument(document, url)
+    if (typeof document !== "string") return checkDocument(document, url)
+    failures.push(document)
+  }
+  const statusCause = failures.find(isOutage)
+  if (statusCause !== undefined) {
+    const message = `the metadata of ${quoteUrl(url.href)} is not available at the moment (${statusCause})`
+    const hint = "Try again later."
+    throw new QuorateError("DISCOVERY_FAILED", "retryable", message, { hint, statusCause })
   }
   return { resource: canonicalName(url), issuer: null, scopes: [], isBound: false }
 }
 
+/** Returns the document, or else the HTTP status as a cause. */
 async function documentAt(
   documentUrl: string,
   api: URL,
   signal?: AbortSignal,
-): Promise<Readonly<Record<string, unknown>> | null> {
+): Promise<Readonly<Record<string, unknown>> | string> {
   const late = AbortSignal.timeout(TIMEOUT_MS)
   const ended = signal === undefined ? late : AbortSignal.any([signal, late])
   try {
     const answer = await sendSmallRequest(documentUrl, { accept: "application/json" }, ended)
     const document = parseJson(await answer.text())
-    return answer.status === 200 && isJsonObject(document) ? document : null
+    return answer.status === 200 && isJsonObject(document) ? document : causeOfStatus(answer.status)
   } catch (error) {
     signal?.throwIfAborted()
     const message = `${quoteUrl(api.origin)} cannot be reached (${errorCodeFor(error)})`

@@ -394,3 +394,25 @@ test("a remote server of 2025-03-26 without metadata has its endpoints at its ow
   expect(await call(clients[0] as HttpClient)).toBe(200)
   expect(asked).toEqual(expect.arrayContaining(["/register", "/authorize", "/token"]))
 })
+
+test.for([
+  ["oauth-protected-resource", 503],
+  ["oauth-protected-resource", 429],
+  ["oauth-authorization-server", 500],
+] as const)("if %s gets a %i, the login guesses no endpoint", async ([document, status]) => {
+  const asked: string[] = []
+  const base = await serve(({ url = "" }, response) => {
+    asked.push(url)
+    response.writeHead(url === "/mcp" ? 401 : url.includes(document) ? status : 404).end()
+  })
+  const options = { url: `${base}mcp`, key: "file" } as const
+
+  await expect(
+    logIn(loginFolderFor(options), options, () => {}, AbortSignal.timeout(60_000)),
+  ).rejects.toMatchObject({
+    code: "DISCOVERY_FAILED",
+    kind: "retryable",
+    message: expect.stringContaining(`not available at the moment (http_${status})`),
+  })
+  expect(asked).not.toContain("/register")
+})
