@@ -9,12 +9,14 @@ import type {
   LoginOptions,
   LoginStep,
   ProviderOptions,
+  QuorateError,
   Session,
   SessionEvent,
   Token,
 } from "../../src/index.ts"
 import type { AuthorizationServer } from "../../cluster/authorization-server/start.ts"
 import { serve } from "../../packages/adapters/test/api.ts"
+import { mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { type Fields, type Page, visit } from "../process/cli/person.ts"
 import { freePort } from "../../cluster/free-port.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
@@ -353,3 +355,43 @@ test.each([
     message: expect.stringMatching(message),
   })
 })
+
+test.for([undefined, () => {}])(
+  "without a display and a device flow, a login fails with NO_BROWSER (progress: %s)",
+  async (progress) => {
+    vi.stubEnv("BROWSER", undefined).stubEnv("SSH_TTY", "/dev/pts/0")
+    const { clientId, issuer } = await mockedServer(undefined, () => ({
+      device_authorization_endpoint: undefined,
+    }))
+    const session = await open({ profile: directory(), provider: { clientId, issuer } })
+
+    await expect(session.login({ progress })).rejects.toMatchObject({
+      code: "NO_BROWSER",
+      message: expect.stringContaining("no device login"),
+      hint: expect.stringContaining("`login(tokens)`"),
+    })
+  },
+)
+
+test.for([
+  [{ error: "invalid_grant" }, true],
+  [{ error: "unauthorized_client", error_description: "token was already used" }, false],
+  [{ error: "refresh_token_reused" }, false],
+] as const)(
+  "after %j at the first refresh, the hint names the grant type: %s",
+  async ([refusal, namesGrantType]) => {
+    const { clientId, issuer } = await mockedServer(({ form }) =>
+      form.has("refresh_token") ? [400, refusal] : [200, TOKENS],
+    )
+    const session = await open({ profile: directory(), provider: { clientId, issuer } })
+    const { login, url } = await begun(session)
+    const asked = new URL(url).searchParams
+    await fetch(`${asked.get("redirect_uri")}?code=1&state=${asked.get("state")}`)
+    const rejected = (await login).accessToken
+
+    const error = await session.getToken({ rejected }).catch((thrown: unknown) => thrown)
+
+    expect(error).toMatchObject({ code: "LOGIN_REQUIRED" })
+    expect((error as QuorateError).hint?.includes("grant type")).toBe(namesGrantType)
+  },
+)

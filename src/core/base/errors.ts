@@ -62,7 +62,7 @@ export type ErrorCode =
   | "PAIRING_LOCKED" // Pairing is locked after three wrong codes. Wait ten minutes, or use a ticket.
   | "DISCOVERY_FAILED" // The authorization server's metadata can't be read. Check the issuer and the network.
   | "LOGIN_FAILED" // The authorization server rejected the login, or the user didn't complete it.
-  | "NO_BROWSER" // `login` couldn't open a browser, and had no way to show the URL. Pass `progress`.
+  | "NO_BROWSER" // `login` couldn't open a browser, and had no way to show a URL or a code. The hint names one.
   | "AWS_REFUSED" // AWS rejected the request to assume the role. Check the role's ARN and trust policy.
   | "AWS_UNAVAILABLE" // AWS STS is unreachable.
   | "CANNOT_LISTEN" // The address of the gateway or of a login's `redirectUri` is in use or not permitted.

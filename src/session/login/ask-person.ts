@@ -20,10 +20,10 @@ import type { LoginOptions } from "../types.ts"
 export function chooseLoginFlow(server: LoginServer, options: LoginOptions): "browser" | "device" {
   const way = options.way ?? usualWay(server, options)
   if (way !== null) return way
-  if (options.progress === undefined) throw noBrowser(NO_DISPLAY)
+  if (server.server.device_authorization_endpoint !== undefined) throw noBrowser(NO_DISPLAY)
   const message = `${NO_DISPLAY}, and the server offers no device login`
   throw usageError(
-    "USAGE",
+    "NO_BROWSER",
     message,
     'open the page yourself with `way: "browser"`, or log in on another machine, then call `login(tokens)` here',
   )

@@ -103,7 +103,8 @@ export function loginRequired(status: ClusterStatus): QuorateError {
 
 /**
  * Some servers issue a refresh token to a client that may not use it. Each login then succeeds, and
- * ends at its first refresh. An imported login may have been refreshed elsewhere.
+ * ends at its first refresh. An imported login may have been refreshed elsewhere, and a more
+ * specific rejection, such as "token was already used", rules that cause out.
  */
 export function withFirstRefreshHint(
   error: QuorateError,
@@ -114,7 +115,7 @@ export function withFirstRefreshHint(
   if (!isFirst || statusCause === undefined || needsUser(statusCause)) return error
   const isRefusal =
     code === "LOGIN_REQUIRED"
-      ? parseCause(statusCause).type !== "own"
+      ? statusCause === "invalid_grant" || parseCause(statusCause).type === "http-status"
       : UNEXPLAINED.has(reasonOf("connecting", statusCause))
   if (!isRefusal) return error
   const grant = `This was the login's first refresh, so the client may lack the grant type "Refresh token" at the provider.`
