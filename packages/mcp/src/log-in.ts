@@ -8,6 +8,8 @@ import { isQuorateError } from "#base/errors"
 import type { KeyLocation } from "#base/key-location"
 import { machineLock } from "#internal/io/machine/lock"
 import { type KeepAccessToken, loginOrKeepAccessToken } from "#plugin/handover"
+import { describeStage, type StageDescription } from "#api/describe"
+import { describeError } from "#api/describe-error"
 import { openSession } from "#api/open"
 import { wasAdmitted } from "#plugin/inspect"
 import type { ClusterStatus, LoginOptions, LoginStep } from "#api/types"
@@ -39,6 +41,11 @@ export interface RemoteLoginOptions extends RedirectChoice, ServerHints, LoginRe
   readonly openBrowser?: LoginOptions["openBrowser"]
   /** Where the key of a new profile is kept, as in `SessionOptions.key`. */
   readonly key?: KeyLocation | undefined
+  /**
+   * True if the user has asked for this login. It is then made whenever the status advises one.
+   * A bridge must open no page while the server may just be down.
+   */
+  readonly isRequested?: boolean | undefined
 }
 
 export type LoginResult =
@@ -168,7 +175,7 @@ async function makeLogin(
  */
 async function hasWorkingLogin(
   folder: LoginFolder,
-  { isClientRefused = false, rejected, scope }: LoginRequirements,
+  { isClientRefused = false, isRequested = false, rejected, scope }: RemoteLoginOptions,
   signal: AbortSignal,
 ): Promise<boolean> {
   const known = folder.record()
@@ -177,15 +184,19 @@ async function hasWorkingLogin(
   const short = await readAccessOnlyLogin(folder, known.profile, rejected)
   if (short !== null) return short.isUsable
   const session = await openSession({ profile: folder.profile(known.profile) })
+  const isAdvised = ({ actions }: StageDescription): boolean =>
+    isRequested && actions.some(({ type }) => type === "login")
   try {
     // An access token can outlive the secret of its client, but can't be refreshed then.
     const hasClientExpired = (known.clientEndsAt ?? Infinity) <= Date.now()
     const mode = isClientRefused || hasClientExpired ? "force" : undefined
     await session.getToken({ mode, rejected, signal, timeoutMs: GET_TOKEN_MS })
-    return true
+    // The last access token of a login that has ended may still be valid.
+    return !isAdvised(describeStage(session.status()))
   } catch (error) {
-    if (isQuorateError(error) && (error.code === "LOGIN_REQUIRED" || isClientUnknown(error)))
-      return false
+    if (!isQuorateError(error)) throw error
+    if (error.code === "LOGIN_REQUIRED" || isClientUnknown(error)) return false
+    if ([describeError(error), describeStage(session.status())].some(isAdvised)) return false
     throw error
   } finally {
     await session.close()

@@ -8,6 +8,7 @@ import { loginFolderFor, type RemoteLogin, remoteLogins } from "../src/login-fol
 import { client, ownHome, type Person, person, remoteServer } from "./remote.ts"
 import type { RemoteServer } from "./remote-server.ts"
 import { mockedServer } from "../../../test/helpers/mocked-server.ts"
+import { visit } from "../../../test/process/cli/person.ts"
 import { serve } from "../../adapters/test/api.ts"
 import { joinCluster } from "../../../src/session/invite/join.ts"
 import { directory, open } from "../../../test/session/profiles.ts"
@@ -416,3 +417,36 @@ test.for([
   })
   expect(asked).not.toContain("/register")
 })
+
+test.for([
+  ["a 5xx", { status: 503, error: "server_error" }, 0],
+  ["an unclear rejection", { status: 400, error: "access_denied" }, 0],
+  [
+    "a revoked grant, whose access token is still valid",
+    { status: 400, error: "invalid_grant" },
+    3_600,
+  ],
+] as const)(
+  "after %s, a login that the user asks for opens a page, and a bridge's doesn't",
+  { tags: "long" },
+  async ([, refusal, expires_in]) => {
+    const remote = await remoteServer()
+    const openBrowser = vi.fn<(url: string) => void>((url) => void visit(url))
+    const options = { url: remote.url, key: "file", way: "browser", openBrowser } as const
+    const folder = loginFolderFor(options)
+    const login = (more: Partial<RemoteLoginOptions>): Promise<unknown> =>
+      logIn(folder, { ...options, ...more }, () => {}, AbortSignal.timeout(120_000))
+    await login({ isRequested: true })
+    await login({ isRequested: true })
+    const session = await open({ profile: folder.profile(folder.record()?.profile ?? "") })
+    remote.as.knobs.turnAway = { ...refusal, remaining: 1_000, retryAfter: null }
+    await session.login({ ...(await remote.as.mint()), expires_in })
+    await expect(session.getToken({ mode: "force", failFast: true })).rejects.toBeDefined()
+
+    await login({}).catch(() => {})
+    expect(openBrowser).toHaveBeenCalledTimes(1)
+
+    expect(await login({ isRequested: true })).toBe("done")
+    expect(openBrowser).toHaveBeenCalledTimes(2)
+  },
+)
