@@ -175,6 +175,11 @@ export function parseCause(given: CauseCode): Cause {
   return { type: SYSTEM_ERROR.test(code) ? "system-error" : "unknown" }
 }
 
+/** True for an HTTP status, and for an error code of the server that quorate knows. */
+export function isResponse(code: CauseCode): boolean {
+  return meaningOfCause(code) !== null || kindOfCode(code) !== null
+}
+
 /** True if the server has demanded an authentication step of the user, such as a second factor. */
 export function needsUser(code: CauseCode): boolean {
   return kindOfCode(code.replace(/^refused_[a-z]+_/, "")) === "user"

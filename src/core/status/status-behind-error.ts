@@ -5,6 +5,7 @@
  */
 
 import type { ErrorFacts } from "../base/errors.ts"
+import { isResponse } from "../refresh/causes.ts"
 import { STORAGE_WITNESS_KEY } from "../refresh/state/member-id.ts"
 import type { AdviceMember, StageStatus } from "./advice-types.ts"
 import type { AllStageTexts } from "./texts.ts"
@@ -48,7 +49,9 @@ export function statusBehind(error: ErrorFacts, texts: AllStageTexts): StageStat
     members: [SELF, other],
     suspects: [other.id],
   }
-  return { ...status, ...holder, takeoverAdvised: problem === "takeover_advised" }
+  const takeoverAdvised = problem === "takeover_advised"
+  const isInDoubt = problem === "in_doubt" || (takeoverAdvised && isResponse(status.cause ?? ""))
+  return { ...status, ...holder, ...(isInDoubt && { inDoubtSince: 0 }), takeoverAdvised }
 }
 
 function absent(id: string, name: string): AdviceMember {

@@ -88,6 +88,7 @@ function stageFields(view: StatusView): Partial<ClusterStatus> {
     stopsAt,
     waitingSince: standby.waitingSince,
     inDoubtSince,
+    lastResponse: standby.lastResponse,
     holder: standby.holder && self,
     suspects: [],
     takeoverAdvised: undefined,

@@ -61,6 +61,7 @@ export function statusJson(status: ClusterStatus): JsonObject {
     courier: worker === "inline" ? worker : undefined,
     ifClosed: ifClosed && inSnakeCase(ifClosed),
     inDoubtSince: undefined,
+    lastResponse: undefined,
     suspects: suspects.length > 0 ? suspects : undefined,
     members: members.map(memberJson),
   })

@@ -100,6 +100,7 @@ const STOPPED = /^(?:store_|host_|outdated|restored)/
 const OF_LOGIN: ReadonlySet<string> = new Set<keyof ClusterStatus>([
   "fallbackAdvice",
   "ifClosed",
+  "lastResponse",
   "loginEndsAt",
   "lostScope",
   "standby",

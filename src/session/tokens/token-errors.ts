@@ -11,9 +11,10 @@ import {
   withErrorMessage,
 } from "../../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../../core/oauth/targets.ts"
-import { needsUser, parseCause } from "../../core/refresh/causes.ts"
+import { isResponse, needsUser, parseCause } from "../../core/refresh/causes.ts"
 import { advise, advisesStandbyLogin, quorumProblemOf } from "../../core/status/advice.ts"
-import { describeStage, reasonOf, type StageDescription } from "../../core/status/describe.ts"
+import type { Advice } from "../../core/status/advice-types.ts"
+import { describeStage, reasonOf } from "../../core/status/describe.ts"
 import { type Reason, stageTexts } from "../../core/status/texts.ts"
 import { permanentFailureOf } from "../../core/status/fail-fast.ts"
 import type { CurrentToken } from "../../core/ports/current-token.ts"
@@ -122,18 +123,6 @@ export function withFirstRefreshHint(
   return withErrorMessage(error, message, `${hint?.replace(/\.?$/, ".") ?? ""} ${grant}`.trim())
 }
 
-/**
- * The status of a refresh in doubt doesn't say what the server has responded.
- *
- * @param lastFailure the cause of this member's last attempt.
- */
-export function withLastResponse(error: QuorateError, lastFailure: string | null): QuorateError {
-  const status = /^http_(\d{3})$/.exec(lastFailure ?? "")?.[1]
-  if (error.statusCause !== "in_doubt" || status === undefined) return error
-  const message = `${error.message}; this device's last refresh got HTTP ${status}`
-  return withErrorMessage(error, message, error.hint)
-}
-
 /** The refusals whose own hint doesn't name the grant type. */
 const UNEXPLAINED: ReadonlySet<Reason> = new Set([
   "client_refused",
@@ -147,11 +136,19 @@ const ADDRESS_HINT =
 const VOTE_HINT =
   "To give this device a vote, call `setWitnessStorage(url, { vote: true })` while another device is on."
 const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
+/** Hints are in English. A warning names the login only as what a takeover may cost. */
+const OFFERS_LOGIN = /(?<!you have to )\blog in\b/i
+const LOGIN_HINT = "If this lasts, log in again: call `login()`."
 
 /** The error of a login that the cluster couldn't store. */
 export function loginNotCommitted(status: ClusterStatus): QuorateError {
   const message = "too few devices can be reached to store a new login"
-  const waiting = { cause: "no_quorum", nextAttemptAt: null, takeoverAdvised: false }
+  const waiting = {
+    cause: "no_quorum",
+    inDoubtSince: null,
+    nextAttemptAt: null,
+    takeoverAdvised: false,
+  }
   const { hint, problem } = timedOut({ ...status, ...waiting })
   return new QuorateError("NO_QUORUM", "retryable", message, { hint, problem })
 }
@@ -172,12 +169,26 @@ function takeoverHint(action: string | null): string {
     : `Or call \`takeOver()\`, at the risk of the login. ${warnings["take-over"]}`
 }
 
+/** Offers the login that the status advises, unless the banner's action already does. */
+function loginHint({ steps }: Advice, action: string | null): string | null {
+  const step = steps.find((one) => one.type === "log-in")
+  if (step === undefined || OFFERS_LOGIN.test(action ?? "")) return null
+  if (step.devices.length === 0) return LOGIN_HINT
+  return `If this lasts, log in again on ${step.devices.map((name) => quote(name)).join(" or ")}.`
+}
+
+/** The cause of an in-doubt refresh usually isn't the server's response. */
+function lastResponseText({ cause, lastResponse }: ClusterStatus): string {
+  if (lastResponse === undefined || lastResponse === cause) return ""
+  return `; the last refresh got ${lastResponse.replace(/^http_/, "HTTP ")}`
+}
+
 export function timedOut(status: ClusterStatus): QuorateError {
   const { cause, stage } = status
   // The status may be older than the call, and still say `ready`.
   const now = stage === "ready" ? "refreshing" : stage
   const because = cause === null ? now : `${now}, ${cause}`
-  const message = `no valid token was available in time (${because})`
+  const message = `no valid token was available in time (${because})${lastResponseText(status)}`
   const waiting = { ...status, stage: "connecting", waitLength: undefined } as const
   const { action, detail } = describeStage({ ...waiting, standby: undefined })
   const advice = advise(waiting)
@@ -188,7 +199,8 @@ export function timedOut(status: ClusterStatus): QuorateError {
       ? null
       : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
   // If the login is about to stop, no later attempt brings a token either.
-  const login = action === null && status.stopsAt !== undefined ? "Call `login()`." : null
+  const login =
+    action === null && status.stopsAt !== undefined ? "Call `login()`." : loginHint(advice, action)
   const mayTakeOver = advice.steps.some(({ type }) => type === "take-over-unused")
   const advised = status.takeoverAdvised === true ? takeoverHint(action) : null
   const takeover = mayTakeOver ? TAKEOVER_HINT : null
@@ -210,9 +222,15 @@ export function timedOut(status: ClusterStatus): QuorateError {
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {
     hint: hint === "" ? "see `status()`" : hint,
-    problem: quorumProblemOf(waiting) ?? (advised === null ? undefined : "takeover_advised"),
+    problem:
+      quorumProblemOf(waiting) ?? (advised === null ? doubtProblemOf(status) : "takeover_advised"),
     statusCause: status.cause ?? undefined,
   })
+}
+
+/** Tells `describeError` of an in-doubt refresh whose cause is the server's response. */
+function doubtProblemOf({ cause, inDoubtSince }: ClusterStatus): "in_doubt" | undefined {
+  return inDoubtSince !== null && isResponse(cause ?? "") ? "in_doubt" : undefined
 }
 
 /** The error for a caller that makes only one attempt, if there is no quorum to start it. */
@@ -236,26 +254,34 @@ export function failFastError(
   const failure = permanentFailureOf(cause)
   if (cause === null || failure === null) return timedOut(status)
   if (needsUser(cause)) return loginRequired({ ...status, cause })
-  const { action, detail } = describeCause(status, cause)
+  const { action, detail } = describeStage(withCause(status, cause))
   const message = detail ?? "the server rejected the client"
-  if (failure === "fault") {
-    const hint = action ?? undefined
-    return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, statusCause: cause })
-  }
-  const hint = `${action ?? ""} \`getToken({ mode: "force" })\` tries again.`.trim()
-  return new QuorateError("CLIENT_REFUSED", "refused", message, { hint, statusCause: cause })
+  const retry = failure === "fault" ? null : '`getToken({ mode: "force" })` tries again.'
+  const hint = [action, retry, loginHint(advise(withCause(status, cause)), action)]
+    .filter(Boolean)
+    .join(" ")
+  const options = { hint: hint || undefined, problem: doubtProblemOf(status), statusCause: cause }
+  return failure === "fault"
+    ? new QuorateError("NO_VALID_TOKEN", "retryable", message, options)
+    : new QuorateError("CLIENT_REFUSED", "refused", message, options)
 }
 
 /** The error for a caller that makes only one attempt, after that attempt has failed. */
 export function attemptFailed(
   status: ClusterStatus,
   cause: string,
-  isUnspent: boolean,
+  outcome: AttemptEvent["outcome"],
 ): QuorateError {
   if (permanentFailureOf(cause) !== null) return failFastError(status, cause)
-  const { detail } = describeCause(status, cause)
+  const { detail } = describeStage(withCause(status, cause))
+  const later = "you are still logged in. Try again later."
+  // The status shows the doubt only once the log has it.
+  const isInDoubt = outcome === "in-doubt"
   return new QuorateError("NO_VALID_TOKEN", "retryable", detail ?? "the refresh failed", {
-    hint: withConnectionHint("you are still logged in. Try again later.", isUnspent ? cause : null),
+    hint: isInDoubt
+      ? `${later} ${LOGIN_HINT}`
+      : withConnectionHint(later, outcome === "unspent" ? cause : null),
+    problem: isInDoubt ? "in_doubt" : undefined,
     statusCause: cause,
   })
 }
@@ -274,6 +300,6 @@ export function errorThatEndsWait(event: AttemptEvent, status: ClusterStatus): Q
 }
 
 /** An error names its cause, however short the wait was. */
-function describeCause(status: ClusterStatus, cause: string): StageDescription {
-  return describeStage({ ...status, stage: "connecting", cause, waitLength: undefined })
+function withCause(status: ClusterStatus, cause: string): ClusterStatus {
+  return { ...status, stage: "connecting", cause, waitLength: undefined }
 }

@@ -186,7 +186,7 @@ export class TokenWait {
     // another error says so.
     const isOver = event.durationMs !== null && event.outcome !== "rejected"
     if (failFast && isOver && event.cause !== null)
-      return this.fail(attemptFailed(status(), event.cause, event.outcome === "unspent"))
+      return this.fail(attemptFailed(status(), event.cause, event.outcome))
     const error = errorThatEndsWait(event, this.#options.status())
     if (error === null) return
     if (!this.#canRecoverFrom(event.cause)) return this.fail(error)
