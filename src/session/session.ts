@@ -151,7 +151,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
       return token
     }
     if (this.#parts.beforeLogin) await keepAliveDuring(this.#parts.beforeLogin())
-    const newToken = await keepAliveDuring(
+    const newToken = await this.#withQuorum(
       login === null ? this.#logIn(options) : this.#provider.store(login),
     )
     reportHandover(refreshToken, true)
@@ -513,9 +513,13 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     argument: CommandArgument<C>,
   ): Promise<CommandReturnValue<C>> {
     this.alive()
-    const { coordinator } = this.#parts
-    return keepAliveDuring(coordinator.run(command, argument)).catch((error: unknown) => {
-      throw withQuorumProblem(error, () => coordinator.status())
+    return this.#withQuorum(this.#parts.coordinator.run(command, argument))
+  }
+
+  /** Awaits work that needs a quorum, and explains a missing one. */
+  #withQuorum<T>(work: Promise<T>): Promise<T> {
+    return keepAliveDuring(work).catch((error: unknown) => {
+      throw withQuorumProblem(error, () => this.#parts.coordinator.status())
     })
   }
 

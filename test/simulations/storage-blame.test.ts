@@ -1,4 +1,4 @@
-// What the status blames while a refresh waits for a slow storage witness.
+// What the status and errors blame while the storage witness is slow.
 
 import { expect, test } from "vitest"
 
@@ -24,4 +24,17 @@ test.for([
 
   expect(causes).toContain("token_pending")
   expect(causes).not.toContain("slow_answer")
+})
+
+test("imported tokens that can't be committed name the storage's problem", async () => {
+  const apart = await Apart.paired()
+  const { home, laptop, storage } = apart
+  storage.fault = () => "request lost"
+  await apart.open(laptop)
+  const tokens = { access_token: "at", refresh_token: "rt", expires_in: 3_600 }
+
+  await expect(home.finish(laptop.application.session.login(tokens))).rejects.toMatchObject({
+    code: "NO_QUORUM",
+    problem: "unreachable",
+  })
 })

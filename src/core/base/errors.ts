@@ -84,6 +84,8 @@ export interface QuorateErrorOptions extends ErrorOptions {
   readonly statusCause?: string | undefined
   /** See {@link QuorateError.problem}. */
   readonly problem?: string | undefined
+  /** See {@link QuorateError.isOnlyDevice}. */
+  readonly isOnlyDevice?: boolean | undefined
 }
 
 /**
@@ -109,6 +111,8 @@ export class QuorateError extends Error {
    * value of `status().storageWitness` such as `not_found`.
    */
   declare readonly problem?: string
+  /** True if `problem` is the storage's, and no other device is left to continue without it. */
+  declare readonly isOnlyDevice?: true
   /** The API's 401 response, if `session.fetch` could not get a new token after it. */
   declare readonly response?: FetchResponse
 
@@ -125,9 +129,10 @@ export class QuorateError extends Error {
     this.hint = options.hint
     if (options.statusCause !== undefined) this.statusCause = options.statusCause
     if (options.problem !== undefined) this.problem = options.problem
+    if (options.isOnlyDevice === true) this.isOnlyDevice = true
     Object.defineProperty(this, BRAND, { value: true })
-    const { problem, statusCause } = options
-    this.stack += FACTS_PREFIX + JSON.stringify({ code, kind, statusCause, problem })
+    const { isOnlyDevice, problem, statusCause } = this
+    this.stack += FACTS_PREFIX + JSON.stringify({ code, kind, statusCause, problem, isOnlyDevice })
   }
 }
 
@@ -137,8 +142,9 @@ export function withErrorMessage(
   message: string,
   hint?: string,
 ): QuorateError {
-  const { code, kind, problem, statusCause } = error
-  return new QuorateError(code, kind, message, { cause: error, hint, problem, statusCause })
+  const { code, isOnlyDevice, kind, problem, statusCause } = error
+  const options = { cause: error, hint, isOnlyDevice, problem, statusCause }
+  return new QuorateError(code, kind, message, options)
 }
 
 type MakeError = (code: ErrorCode, message: string, hint?: string) => QuorateError
@@ -170,6 +176,7 @@ export interface ErrorFacts {
   readonly kind: string
   readonly statusCause?: string | undefined
   readonly problem?: string | undefined
+  readonly isOnlyDevice?: boolean | undefined
 }
 
 /** Returns null for an error that isn't this package's, or a copy of one. */
@@ -180,7 +187,9 @@ export function factsOf(error: unknown): ErrorFacts | null {
   const [code, kind, statusCause, problem] = ["code", "kind", "statusCause", "problem"].map(
     (field) => (typeof fields[field] === "string" ? fields[field] : undefined),
   )
-  return code === undefined || kind === undefined ? null : { code, kind, statusCause, problem }
+  if (code === undefined || kind === undefined) return null
+  const isOnlyDevice = fields["isOnlyDevice"] === true || undefined
+  return { code, kind, statusCause, problem, isOnlyDevice }
 }
 
 function lastLineOf(stack: unknown): unknown {

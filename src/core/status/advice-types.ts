@@ -121,6 +121,7 @@ export type Step =
         | "log-in-if-alone"
         | "recover-last-used" // every device was restored
         | "recover-without-peer" // no other device may refresh
+        | "recover-lost-storage" // only if the storage is permanently lost. No other device is left
         | "join-again"
         | "invite-copy"
     }

@@ -158,6 +158,8 @@ function precautionsWithStorage(
   const peers = otherDevices(status).filter(isFull)
   const replaced = replacedDevices(status)
   const voters = peers.filter((one) => isVoter(one) && !replaced.includes(one))
+  // The storage still votes for a while after the last peer has left.
+  const hasStarted = peers.length > 0 || isChangingVotes(status)
   const isComplete = hasVotingStorage(status)
   const strangers = voters.filter(
     ({ connected, lastSeen }) => !connected && (isInviting || lastSeen === null),
@@ -166,9 +168,9 @@ function precautionsWithStorage(
   const candidates: readonly (readonly [applies: boolean, Precaution])[] = [
     [problem !== null, { type: "fix-storage", problem: problem ?? "" }],
     [isInviting, { type: "prepare-newcomer", devices: [] }],
-    [peers.length === 0 && !isInviting, { type: "invite", devices: [] }],
+    [!hasStarted && !isInviting, { type: "invite", devices: [] }],
     [
-      peers.length > 0 && !isComplete && problem === null,
+      hasStarted && !isComplete && problem === null,
       // Only the leader gives the storage its vote, and only if it has the URL.
       { type: "finish-setup", devices: namesOf(leaders) },
     ],

@@ -44,6 +44,8 @@ export function statusBehind(error: ErrorFacts, texts: AllStageTexts): StageStat
     const members = [{ ...SELF, role: "learner" } as const, ...voters, STORAGE]
     return { ...status, members, storageWitness: "ok" }
   }
+  if (isOfStorage && error.isOnlyDevice === true)
+    return { ...status, members: [SELF, STORAGE], storageWitness: problem, waitLength: "long" }
   if (isOfStorage) return { ...status, members: [SELF, other, STORAGE], storageWitness: problem }
   const holder = ON_ABSENT_DEVICE.has(status.cause) && {
     members: [SELF, other],

@@ -40,6 +40,8 @@ export interface StageTexts {
   readonly onDevice?: string
   /** Follows `storageAction` if absent devices would restore the quorum. */
   readonly withoutStorage?: string
+  /** Follows `storageAction` if no other device is left. */
+  readonly lostStorage?: string
   /** Replaces the action if the files of the only device were restored or copied. */
   readonly restoredAlone?: string
   /** Replaces the action if the status has `takeoverAdvised`. It must state the risk. */

@@ -135,6 +135,7 @@ const ADDRESS_HINT =
   "If one is running, the devices' addresses may have changed. To find them in the same network, set `cluster.mdns` on each."
 const VOTE_HINT =
   "To give this device a vote, call `setWitnessStorage(url, { vote: true })` while another device is on."
+const RECOVER_HINT = "If the storage is permanently lost, call `recover()`."
 const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
 /** Hints are in English. A warning names the login only as what a takeover may cost. */
 const OFFERS_LOGIN = /(?<!you have to )\blog in\b/i
@@ -149,16 +150,18 @@ export function loginNotCommitted(status: ClusterStatus): QuorateError {
     nextAttemptAt: null,
     takeoverAdvised: false,
   }
-  const { hint, problem } = timedOut({ ...status, ...waiting })
-  return new QuorateError("NO_QUORUM", "retryable", message, { hint, problem })
+  const { hint, isOnlyDevice, problem } = timedOut({ ...status, ...waiting })
+  return new QuorateError("NO_QUORUM", "retryable", message, { hint, isOnlyDevice, problem })
 }
 
 /** Adds to a command's `NO_QUORUM` what the status knows about its cause. */
 export function withQuorumProblem(error: unknown, status: () => ClusterStatus): unknown {
   if (!isQuorateError(error) || error.code !== "NO_QUORUM") return error
-  const { code, hint, kind, message, problem = quorumProblemOf(status()), statusCause } = error
-  if (problem === error.problem) return error
-  return new QuorateError(code, kind, message, { cause: error, hint, problem, statusCause })
+  const found = error.problem === undefined ? quorumProblemOf(status()) : {}
+  if (found.problem === undefined) return error
+  const { code, kind, message, statusCause } = error
+  const hint = found.isOnlyDevice === true ? timedOut(status()).hint : error.hint
+  return new QuorateError(code, kind, message, { ...found, cause: error, hint, statusCause })
 }
 
 /** Follows the action, which is a safer step if there is one. */
@@ -214,6 +217,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
     advised,
     addresses,
     advice.steps.some(({ type }) => type === "get-vote") ? VOTE_HINT : null,
+    advice.steps.some(({ type }) => type === "recover-lost-storage") ? RECOVER_HINT : null,
     standby ?? login,
     takeover,
     next,
@@ -222,8 +226,8 @@ export function timedOut(status: ClusterStatus): QuorateError {
     .join(" ")
   return new QuorateError("TIMEOUT", "retryable", message, {
     hint: hint === "" ? "see `status()`" : hint,
-    problem:
-      quorumProblemOf(waiting) ?? (advised === null ? doubtProblemOf(status) : "takeover_advised"),
+    problem: advised === null ? doubtProblemOf(status) : "takeover_advised",
+    ...quorumProblemOf(waiting),
     statusCause: status.cause ?? undefined,
   })
 }
@@ -235,11 +239,16 @@ function doubtProblemOf({ cause, inDoubtSince }: ClusterStatus): "in_doubt" | un
 
 /** The error for a caller that makes only one attempt, if there is no quorum to start it. */
 export function quorumNotFound(status: ClusterStatus): QuorateError {
-  const { hint, problem } = timedOut(status)
+  const { hint, isOnlyDevice, problem } = timedOut(status)
   // A device that has just joined reports `starting` until it has heard from its cluster.
   const statusCause = status.cause === "starting" ? "no_quorum" : (status.cause ?? "no_quorum")
   const message = `the token can't be refreshed now (${statusCause})`
-  return new QuorateError("NO_VALID_TOKEN", "retryable", message, { hint, problem, statusCause })
+  return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
+    hint,
+    isOnlyDevice,
+    problem,
+    statusCause,
+  })
 }
 
 /**
