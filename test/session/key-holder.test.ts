@@ -5,7 +5,13 @@ import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import { isQuorateError, type KeyHolder, QuorateError } from "../../src/index.ts"
+import {
+  isQuorateError,
+  joinCluster,
+  type KeyHolder,
+  type ProviderOptions,
+  QuorateError,
+} from "../../src/index.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 /**
@@ -55,16 +61,20 @@ test("an application's KeyHolder stores the key of a profile, and returns it whe
 
 test("if a KeyHolder has lost the key or returns a wrong one, opening fails and changes nothing", async () => {
   const key = vault()
-  const { profile, session } = await loggedIn(await server(), { key })
+  const as = await server()
+  const provider = { issuer: as.issuer, clientId: as.clientId }
+  const { profile, session } = await loggedIn(as, { key, provider })
   await session.close()
   const before = keyFilesIn(profile)
   const [[name, secret] = ["", new Uint8Array()]] = key.secrets
-  const opened = (): Promise<unknown> => open({ profile, key }).catch((error: unknown) => error)
+  const opened = (): Promise<unknown> =>
+    open({ profile, key, provider }).catch((error: unknown) => error)
 
   key.secrets.clear()
   expect(await opened()).toMatchObject({
     code: "KEYCHAIN_UNAVAILABLE",
     message: expect.stringMatching(/^vault .*no such secret/),
+    hint: expect.stringContaining("start again: delete"),
   })
   key.secrets.set(name, new Uint8Array(32))
   expect(await opened()).toMatchObject({ code: "KEY_UNUSABLE" })
@@ -74,6 +84,78 @@ test("if a KeyHolder has lost the key or returns a wrong one, opening fails and 
 
   key.secrets.set(name, secret)
   expect(await (await open({ profile, key })).getToken()).toMatchObject({ generation: 1 })
+})
+
+/** A profile that has never had a login, and whose holder has lost the key. */
+async function withLostKey(provider: ProviderOptions) {
+  const options = { profile: directory(), key: vault(), provider }
+  await (await open(options)).close()
+  options.key.secrets.clear()
+  return options
+}
+
+test("a profile that has never had a login gets a new key if its KeyHolder has lost the old one", async () => {
+  const as = await server()
+  const options = await withLostKey({ issuer: as.issuer, clientId: as.clientId })
+
+  const session = await open(options)
+  await session.login(await as.mint())
+  await session.close()
+
+  expect(await (await open(options)).getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+})
+
+test("a session that learns of the loss late doesn't replace the new key", async () => {
+  const options = await withLostKey({ tokenEndpoint: "http://127.0.0.1:9/token", clientId: "app" })
+  const failure = Promise.withResolvers<Uint8Array>()
+  const asked = vi
+    .fn<KeyHolder["open"]>((sealed) => options.key.open(sealed))
+    .mockReturnValueOnce(failure.promise)
+  const late = open({ ...options, key: { ...options.key, open: asked } })
+  await vi.waitFor(() => expect(asked).toHaveBeenCalled())
+  await (await open(options)).close()
+  const renewed = options.key.secrets.get("entry 1")
+
+  failure.reject(new Error("no such secret"))
+  await late
+
+  expect(options.key.secrets.get("entry 1")).toBe(renewed)
+})
+
+test("a profile with a lost key can join, and its key is never replaced from then on", async () => {
+  const as = await server()
+  const { session: desk } = await loggedIn(as, { cluster: { listen: ["127.0.0.1:0"] } })
+  const options = await withLostKey({ issuer: as.issuer, clientId: as.clientId })
+  const { ticket } = await desk.invite()
+
+  await joinCluster({ profile: options.profile, key: options.key, ticket })
+
+  options.key.secrets.clear()
+  await expect(open(options)).rejects.toMatchObject({ code: "KEYCHAIN_UNAVAILABLE" })
+})
+
+test("a key isn't replaced while its holder is locked or absent, or while a session has it", async () => {
+  const provider = { tokenEndpoint: "http://127.0.0.1:9/token", clientId: "app" }
+  const options = { profile: directory(), key: vault(), provider }
+  const session = await open(options)
+  const seal = vi.fn<KeyHolder["seal"]>()
+  const opened = (why: string, more: Partial<KeyHolder> = { seal }): Promise<unknown> =>
+    open({ ...options, key: { ...options.key, open: () => Promise.reject(Error(why)), ...more } })
+
+  await expect(opened("no such secret")).rejects.toMatchObject({ code: "KEYCHAIN_UNAVAILABLE" })
+  const { members } = session.status()
+  await session.close()
+  await expect(opened("temporarily unavailable")).rejects.toMatchObject({
+    code: "KEYCHAIN_LOCKED",
+    hint: expect.stringContaining("restart the application"),
+  })
+  const missing = new QuorateError("KEYCHAIN_UNAVAILABLE", "store", "nothing here")
+  await expect(opened("no keyring", { seal: () => Promise.reject(missing) })).rejects.toThrow(
+    "no keyring",
+  )
+
+  expect(seal).not.toHaveBeenCalled()
+  expect((await open(options)).status().members[0]?.id).toBe(members[0]?.id)
 })
 
 test("if an application holds the key of a profile, errors in other programs name that application", async () => {

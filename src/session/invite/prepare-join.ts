@@ -19,6 +19,7 @@ import type { BlobName } from "../../core/ports/storage.ts"
 import { type SqliteStorage, sqliteStorage } from "../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../io/wire/admission.ts"
 import { parseSessionOptions, type SessionOptions } from "../../io/wire/options/session.ts"
+import { openOrReplaceKey } from "../profile/found-again.ts"
 import {
   forgetResponses,
   hasLeft,
@@ -33,7 +34,7 @@ import {
   listenFields,
   wantedSettings,
 } from "../profile/profile.ts"
-import { openOrCreateKey, type ProfileRecord, sealRecord } from "../profile/settings.ts"
+import { type ProfileRecord, sealRecord } from "../profile/settings.ts"
 import { deleteStandbyFiles } from "../standby/files.ts"
 
 export interface JoinOptions extends Pick<
@@ -107,7 +108,7 @@ export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array)
   try {
     // Another process may have logged in before this one got the lock.
     refuseIfInUse(directory)
-    const sealed = await openOrCreateKey(directory, settings)
+    const sealed = await openOrReplaceKey(directory, settings)
     await refuseIfNeeded(directory, sealed)
     // The old keys may be stolen, or in use on a copy of this disk.
     const identityBlob = hasLeft(directory) || wasUsed(directory) ? "next-identity" : "identity"

@@ -1,20 +1,23 @@
 /**
  * Founds the cluster of a profile again, as long as it has had neither a login nor a second device.
- * That is how the library and the CLI correct a mistyped server or client.
+ * That is how the library and the CLI correct a mistyped server or client, and replace a lost key.
  */
 
 import { usageError } from "../../core/base/errors.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import type { KeyOptions } from "../../core/ports/key-holder.ts"
 import type { BlobName } from "../../core/ports/storage.ts"
 import { isStorageWitness } from "../../core/refresh/state/member-id.ts"
+import { atRest } from "../../io/crypto/at-rest.ts"
+import { isKeyUnavailable, replaceHeldKey } from "../../io/machine/keys/profile-key.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import type { SqliteStorage } from "../../io/storage/sqlite.ts"
+import { type SqliteStorage, sqliteStorage } from "../../io/storage/sqlite.ts"
 import type { SessionSettings } from "../../io/wire/options/session.ts"
 import { readNote } from "../../member/storage-witness/note.ts"
 import { onDisk } from "./inspect.ts"
 import { isUntouched } from "./joinable.ts"
 import { newRecord, wantedSettings } from "./profile.ts"
-import { readRecord, sealRecord } from "./settings.ts"
+import { openOrCreateKey, readRecord, sealRecord } from "./settings.ts"
 
 export { isUntouched }
 
@@ -49,3 +52,31 @@ export function foundAgain(
 
 /** With these and no note, the new cluster adds a witness of its own in the same storage. */
 const WITNESS_BLOBS = ["witness-url", "witness-keys"] as const
+
+/**
+ * Like {@link openOrCreateKey}. But if a key holder has lost the key of an untouched profile, the
+ * profile is emptied and gets a new one. Electron loses it if the application is killed soon after
+ * its first start. The caller holds the profile's lock, and sets the profile up afterwards.
+ */
+export async function openOrReplaceKey(
+  directory: ProfileDirectory,
+  options: KeyOptions,
+): Promise<AtRestCipher> {
+  try {
+    return await openOrCreateKey(directory, options)
+  } catch (error) {
+    if (!isKeyUnavailable(error) || !isUntouched(directory)) throw error
+    const key = await replaceHeldKey(directory, options, () => empty(directory))
+    if (key === null) throw error
+    return atRest(key)
+  }
+}
+
+function empty({ stateDb }: ProfileDirectory): void {
+  const storage = sqliteStorage(stateDb)
+  try {
+    storage.startOver(new Map())
+  } finally {
+    storage.close()
+  }
+}

@@ -97,7 +97,7 @@ async function encrypt(safeStorage: SafeStorage, text: string): Promise<Uint8Arr
   throw storeError(
     "KEYCHAIN_LOCKED",
     "safeStorage cannot encrypt yet",
-    "open the session after `app.whenReady()`; if you did, unlock the keychain and try again",
+    "open the session after `app.whenReady()`; if you did, unlock the keychain and restart the application",
   )
 }
 

@@ -80,7 +80,9 @@ async function askHolder<T>(
 
 function holderLocked({ name }: KeyHolder, why: string, cause?: unknown): QuorateError {
   const message = `${name} can't be unlocked: ${quote(why)}`
-  const hint = "Unlock the key store that holds the profile's key, and try again."
+  // Electron asks for the system's key only once, and keeps a refusal until it exits.
+  const hint =
+    "Unlock the key store that holds the profile's key, and try again. If its dialog was declined, restart the application."
   return new QuorateError("KEYCHAIN_LOCKED", "store", message, { cause, hint })
 }
 

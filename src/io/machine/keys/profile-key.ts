@@ -7,9 +7,14 @@
  */
 
 import { randomBytes } from "node:crypto"
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync, readFileSync, rmSync } from "node:fs"
 
-import { isQuorateError, storeError } from "../../../core/base/errors.ts"
+import {
+  isQuorateError,
+  type QuorateError,
+  storeError,
+  withErrorMessage,
+} from "../../../core/base/errors.ts"
 import {
   keyHelperPath,
   keyHolderName,
@@ -18,7 +23,12 @@ import {
   type KeyLocation,
 } from "../../../core/base/key-location.ts"
 import { awaitLazyImport } from "../../../core/base/late.ts"
-import type { KeyHolder, KeyOptions, UserPromptOptions } from "../../../core/ports/key-holder.ts"
+import {
+  isKeyHolder,
+  type KeyHolder,
+  type KeyOptions,
+  type UserPromptOptions,
+} from "../../../core/ports/key-holder.ts"
 import { isCommandProcess } from "../../http/proxy.ts"
 import { warnOnce } from "../../http/warn-once.ts"
 import { openHeldKey, sealHeldKey } from "./held-key.ts"
@@ -65,7 +75,11 @@ export async function readKey(
   const name = keyHolderName(location)
   if (name !== null) {
     const holder = holderNamed(name, options, directory)
-    return openHeldKey(holder, Buffer.from(entry, "base64"), options)
+    return openHeldKey(holder, Buffer.from(entry, "base64"), options).catch((error: unknown) => {
+      if (!isKeyUnavailable(error)) throw error
+      const hint = `Nothing in the profile was changed. Restart the application in your usual desktop session. If the key is permanently lost, start again: delete ${directory.path}, then log in or join again.`
+      throw withErrorMessage(error, error.message, hint)
+    })
   }
   const command = Reflect.get(globalThis, COMMAND_KEYS) as CommandKeys | undefined
   const earlier = command?.known.get(entry)
@@ -127,27 +141,66 @@ export async function createKey(
   if (wanted === "file") return createKeyFile(directory.keyFile)
   const key = new Uint8Array(randomBytes(32))
   let kept: StoredKey
-  if (typeof wanted === "object" && wanted !== null) {
-    const sealed = await sealHeldKey(wanted, key, options)
-    kept = sealed && [Buffer.from(sealed).toString("base64"), `held:${wanted.name}`]
-  } else kept = await storeInKeychain(key, wanted, options)
+  if (typeof wanted === "object" && wanted !== null)
+    kept = await storeInHolder(key, wanted, options)
+  else kept = await storeInKeychain(key, wanted, options)
   if (kept === null) {
     // The CLI says itself where the key is.
     if (!isCommandProcess()) warnOnce(KEY_IN_FILE, "QUORATE_KEY_IN_FILE")
     return createKeyFile(directory.keyFile)
   }
-  writeOnce(directory.keychainFile, Buffer.from([...kept, ""].join("\n")))
+  writeEntry(directory, kept)
   return key
 }
 
 const KEY_IN_FILE =
   "No keychain can be used on this machine, so the new profile keeps its key in a file. A copy of the profile's folder gives access to the login."
 
+export function isKeyUnavailable(error: unknown): error is QuorateError {
+  return isQuorateError(error) && error.code === "KEYCHAIN_UNAVAILABLE"
+}
+
+/**
+ * Replaces a key that the application's holder doesn't return. That key counts as lost only if the
+ * holder keeps a new one, because otherwise its key store may just be absent.
+ *
+ * @param discard deletes what the old key has encrypted.
+ * @returns null if nothing was changed.
+ */
+export async function replaceHeldKey(
+  directory: ProfileDirectory,
+  options: KeyOptions,
+  discard: () => void,
+): Promise<Uint8Array | null> {
+  const { key: holder } = options
+  if (!isKeyHolder(holder) || keyLocation(directory) !== `held:${holder.name}`) return null
+  const key = new Uint8Array(randomBytes(32))
+  const kept = await storeInHolder(key, holder, options)
+  if (kept === null) return null
+  discard()
+  rmSync(directory.keychainFile)
+  writeEntry(directory, kept)
+  return key
+}
+
+function writeEntry({ keychainFile }: ProfileDirectory, kept: NonNullable<StoredKey>): void {
+  writeOnce(keychainFile, Buffer.from([...kept, ""].join("\n")))
+}
+
 /**
  * The entry (a name in the keychain, or what the application's `seal` returned) and its location.
  * Null if this machine has no keeper.
  */
 type StoredKey = readonly [entry: string, location: StoredKeyLocation] | null
+
+async function storeInHolder(
+  key: Uint8Array,
+  holder: KeyHolder,
+  person: UserPromptOptions,
+): Promise<StoredKey> {
+  const sealed = await sealHeldKey(holder, key, person)
+  return sealed && [Buffer.from(sealed).toString("base64"), `held:${holder.name}`]
+}
 
 async function storeInKeychain(
   key: Uint8Array,
@@ -160,8 +213,7 @@ async function storeInKeychain(
     await writeKeychain({ account, helper: wanted && keyHelperPath(wanted) }, key, person)
     return [account, wanted ?? "keychain"]
   } catch (error) {
-    const isMissing = isQuorateError(error) && error.code === "KEYCHAIN_UNAVAILABLE"
-    if (wanted === null && isMissing) return null
+    if (wanted === null && isKeyUnavailable(error)) return null
     throw error
   }
 }
