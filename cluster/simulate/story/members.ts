@@ -59,9 +59,9 @@ export class SimulatedMembers {
 
   constructor(options: SimulatedMembersOptions) {
     this.#options = options
-    const { members, programs } = options.world
+    const { members } = options.world
     const random = seededRandom(seedOf(members[0]?.id ?? ""))
-    this.#mayAllGo = programs.length === 1 && random() < REPLACED_SHARE
+    this.#mayAllGo = random() < REPLACED_SHARE
   }
 
   /** True if the device is a member and wasn't asked to go. */

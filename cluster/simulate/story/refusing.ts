@@ -30,8 +30,7 @@ export class RefusingServer {
   /** @param mayRefuse false if the story can't have such a server. */
   constructor(story: StoryContext, random: Random, mayRefuse: boolean) {
     this.#story = story
-    // Programs before 0.4.0 take such a rejection for the end of the login.
-    this.#isRefusing = mayRefuse && story.world.programs.length === 1 && random() < SHARE
+    this.#isRefusing = mayRefuse && random() < SHARE
   }
 
   get #random(): Random {

@@ -1,5 +1,5 @@
 /**
- * The coordinator of a simulated member. It has a method for each command that 0.1.0 had, because
+ * The coordinator of a simulated member. It has a method for the common commands, because
  * `quorate/testing` exports them. Later commands have no method, and are run by name.
  */
 
