@@ -91,7 +91,7 @@ async function outage(
   return Math.max(0, ms - outageMs)
 }
 
-/** Releases before 0.11.0 resend only when the token is about to expire, so it is short. */
+/** Short, so that a resend which waits for the token's expiry would show too. */
 async function restartAfter502(setup: Setup): Promise<number> {
   const rejected = await shortToken(setup)
   const fault = { status: 502, remaining: 1, retryAfter: null }

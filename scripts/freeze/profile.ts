@@ -48,7 +48,7 @@ export async function freezeProfile(target: string): Promise<void> {
     await run("login", "--import", login)
     await run("gateway", "secret", "editor")
     await adopt(command, join(profile, "rclone.conf"), server)
-    // This uses the newest level of the log. The samples of 0.1.0 have a profile at level 1.
+    // This uses the newest level of the log.
     await run("harden")
     await run("token", "--force")
     server.knobs.delayAfterCommitMs = 500

@@ -7,6 +7,7 @@
  * because the simulator runs this file too.
  */
 
+import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import { isQuorateError, deviceRemovedError, tryOrNull } from "../core/base/errors.ts"
 import type { Clock } from "../core/ports/clock.ts"
 import type { Log } from "../core/ports/log.ts"
@@ -129,7 +130,7 @@ export class Member {
   #listen(): Promise<void> {
     const { context, log, receiver, transport } = this.#parts
     const { login, membership } = this
-    const { peers } = this.replicatedLog.parts
+    const { peers, snapshots } = this.replicatedLog.parts
     return transport.start({
       log,
       resends: context.refreshPolicy.lastResort === "resend",
@@ -139,12 +140,14 @@ export class Member {
       peer: (id, up, program) => {
         if (membership.isRemoved) return
         if (program !== undefined) peers.rememberProgram(id, program)
+        // The clean-up saves that the peer has been updated.
+        if (up && peers.isRefused(publicKeyFromMemberId(id))) snapshots.scheduleCleanUp()
         this.#receive(() => receiver.peer(id, up))
         login.loginRunner.emit({ type: "member", id, connected: up })
       },
       refused: (reason, key) => {
         logClosedConnection(log, reason, key)
-        if (key !== undefined) peers.refused(reason, key)
+        if (key !== undefined && peers.refused(reason, key)) snapshots.scheduleCleanUp()
         login.loginRunner.updateStage()
       },
       unreachable: (key, codes) => {

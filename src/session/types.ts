@@ -242,9 +242,9 @@ export interface Session {
    * Refreshes now, even though another member may already have used the refresh token. Call this
    * only after the user has accepted that risk. Without a quorum the risk lasts until this device
    * has a quorum again and has passed its tokens on: a device that refreshes before then replays
-   * the old token. After an in-doubt refresh, the server may have processed the request, the holder
-   * may have resent it unnoticed, and a holder older than 0.11.0 may resend it on its return. A
-   * holder whose first request hasn't left yet may send it before it has reconnected.
+   * the old token. After an in-doubt refresh, the server may have processed the request, or the
+   * holder may have resent it unnoticed. A holder whose first request hasn't left yet may send it
+   * before it has reconnected.
    *
    * Doesn't wait for the new token. If the authorization server is busy or unreachable, the request
    * is retried with backoff.
@@ -298,9 +298,8 @@ export interface Session {
    * storage.
    *
    * @param options.vote gives this device a vote although two others have one, so that it gets
-   *   tokens alone. That needs another device to be on, and locks out versions before 0.10.0. First
-   *   have the user confirm the warning of the action `vote` in the advice. An eighth device gets
-   *   `DECLINED`.
+   *   tokens alone. That needs another device to be on. First have the user confirm the warning of
+   *   the action `vote` in the advice. An eighth device gets `DECLINED`.
    * @param options.signal ends the wait. A storage that passes its check is still used.
    * @throws QuorateError `INVALID_OPTIONS` if the storage is unsuitable or denies access;
    *   `STORE_UNREACHABLE`; `ALREADY_INITIALIZED` if the witness is at another URL; `UPDATE_NEEDED`,

@@ -101,7 +101,7 @@ test("members in two networks refresh together through a relay, continue without
   const allMeet = async (): Promise<void> => {
     for (const device of [left, right]) {
       await expect
-        .poll(async () => (await device.json("members"))["members"])
+        .poll(async () => (await device.json("devices"))["members"])
         .toEqual(Array.from({ length: 3 }, () => expect.objectContaining({ connected: true })))
     }
   }

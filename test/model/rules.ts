@@ -63,10 +63,7 @@ export interface Rules {
    * more or has got an error (an early resend), or at any time.
    */
   readonly resend: "never" | "gone" | "any"
-  /**
-   * True if it first has a quorum confirm its view, unless the server tolerates the resend. Releases
-   * before 0.11.0 don't.
-   */
+  /** True if it first has a quorum confirm its view, unless the server tolerates the resend. */
   readonly confirms: boolean
   /**
    * Whether a holder in doubt gives up its resend (`hand-over.ts`). With `new-level`, no older

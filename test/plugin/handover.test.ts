@@ -3,8 +3,9 @@ import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { MOVING_LOGIN_FILE, profileDirectory } from "../../src/io/machine/profile.ts"
+import { profileDirectory, RELEASED_LOGIN_FILE } from "../../src/io/machine/profile.ts"
 import { dropRefusedLogin, exportLogin, importLogin } from "../../src/plugin/handover.ts"
+import { openKey } from "../../src/session/profile/settings.ts"
 import type { Session } from "../../src/session/types.ts"
 import { mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { directory, open } from "../session/profiles.ts"
@@ -35,6 +36,8 @@ test("an exported token is dated by the wall clock as it is set now", async () =
 
   await exportLogin(session, TARGET)
 
-  const { tokens } = JSON.parse(readFileSync(join(gatewayClients, MOVING_LOGIN_FILE), "utf8"))
+  const key = await openKey(profileDirectory(profile))
+  const sealed = readFileSync(join(gatewayClients, RELEASED_LOGIN_FILE))
+  const { tokens } = JSON.parse(Buffer.from(key.open(sealed, RELEASED_LOGIN_FILE)).toString())
   expect(tokens.expires_at).toBeCloseTo(expiresAt / 1_000, -1)
 })

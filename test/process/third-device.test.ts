@@ -46,7 +46,7 @@ for (const [victim, name] of ["first", "second", "third"].entries()) {
     // The devices vote ten seconds after they started, and no later change depends on the time. So
     // the test needn't wait for the whole minute.
     const roles = async (): Promise<unknown> => {
-      const { value } = await one.json("members")
+      const { value } = await one.json("devices")
       return (value["members"] as readonly { readonly role: string }[]).map(({ role }) => role)
     }
     await expect.poll(roles, { timeout: MINUTE_MS }).toEqual(["voter", "voter", "voter"])

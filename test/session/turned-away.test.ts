@@ -30,20 +30,27 @@ async function founded() {
 
 const phoneOf = (session: Session) => session.status().members.find(({ name }) => name === "phone")
 
-test("a device that is turned away because its quorate is outdated is reported by name", async () => {
-  const { address, cluster, openAt } = await founded()
-  const desk = await openAt("desk")
-  const [us, phone] = ["desk", "phone"].map((name) => {
-    const { memberKey, signingSeed } = cluster.identities.get(name)!
-    const publicKey = publicKeyOf(memberKey)
-    return { key: memberKey, id: `${memberKey}.0`, signingSeed, publicKey, port: 0, address }
-  })
-  await using old = await stranger(phone!, us!)
-  old.send(frame({ ...HELLO, version: HELLO.version - 1 }))
+test.for([
+  ["another wire version", { version: HELLO.version - 1 }, undefined],
+  ["a release before 0.14.2", { release: "0.14.1" }, undefined],
+  ["the first protocol", {}, "/quorate/1"],
+] as const)(
+  "a device with %s is turned away, and reported by name",
+  async ([, hello, protocol]) => {
+    const { address, cluster, openAt } = await founded()
+    const desk = await openAt("desk")
+    const [us, phone] = ["desk", "phone"].map((name) => {
+      const { memberKey, signingSeed } = cluster.identities.get(name)!
+      const publicKey = publicKeyOf(memberKey)
+      return { key: memberKey, id: `${memberKey}.0`, signingSeed, publicKey, port: 0, address }
+    })
+    await using old = await stranger(phone!, us!, protocol)
+    if (protocol === undefined) old.send(frame({ ...HELLO, ...hello }))
 
-  await vi.waitFor(() => expect(phoneOf(desk)).toMatchObject({ turnedAway: "wrong_version" }))
-  expect(desk.status().outdated).toEqual([phoneOf(desk)?.id])
-})
+    await vi.waitFor(() => expect(phoneOf(desk)).toMatchObject({ turnedAway: "wrong_version" }))
+    expect(desk.status().outdated).toEqual([phoneOf(desk)?.id])
+  },
+)
 
 test("a device with the members file of another cluster is reported as such, not as away", async () => {
   const { at, openAt } = await founded()

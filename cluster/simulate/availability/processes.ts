@@ -6,7 +6,10 @@
 import { pause } from "../../../src/core/base/wait.ts"
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
 import type { Watchdog } from "../../../src/core/ports/refresh-worker.ts"
-import type { RefreshPolicy } from "../../../src/core/refresh/planner/refresh-policy.ts"
+import {
+  DEFAULT_REFRESH_POLICY,
+  type RefreshPolicy,
+} from "../../../src/core/refresh/planner/refresh-policy.ts"
 import {
   type CommitterMember,
   type CommitterRole,
@@ -35,9 +38,9 @@ export class Processes {
   #committer: MemberClock | null = null
   /** Null unless the committer is the primary process. */
   #role: CommitterRole | null = null
-  #application: "absent" | "waiting" | "served" = "absent"
+  #hasApplication = false
   #isEnding = false
-  #policy: RefreshPolicy | null = null
+  #policy: RefreshPolicy = DEFAULT_REFRESH_POLICY
 
   constructor(options: ProcessesOptions) {
     this.#options = options
@@ -47,11 +50,11 @@ export class Processes {
     return this.#committer
   }
 
-  /** @returns the primary process's coordinator, or null if the application has to wait for one. */
+  /** @returns the primary process's coordinator. */
   applicationStarts(): Coordinator | null {
     if (this.#role === null) this.#startMember(null)
-    this.#application = this.#role?.admits() === false ? "waiting" : "served"
-    return this.#application === "served" ? this.#options.member.coordinator : null
+    this.#hasApplication = true
+    return this.#options.member.coordinator
   }
 
   async applicationCloses(): Promise<void> {
@@ -59,7 +62,7 @@ export class Processes {
   }
 
   applicationEnded(): void {
-    this.#application = "absent"
+    this.#hasApplication = false
     if (this.#role !== null) return
     this.#options.member.crash()
     const isOwed = this.#marker.exists && (this.#marker.wasSet || this.#committer !== null)
@@ -73,7 +76,7 @@ export class Processes {
   }
 
   machineStopped(): void {
-    this.#application = "absent"
+    this.#hasApplication = false
     this.#endCommitter()
   }
 
@@ -109,11 +112,11 @@ export class Processes {
       await primary().close()
       member.crash()
       this.#role = null
-      if (this.#application !== "absent") this.applicationStarts()
+      if (this.#hasApplication) this.applicationStarts()
     }
     return {
       coordinator: { status: () => primary().status(), used: () => primary().used(), close },
-      clients: () => (this.#role !== null && this.#application === "served" ? 1 : 0),
+      clients: () => (this.#role !== null && this.#hasApplication ? 1 : 0),
     }
   }
 

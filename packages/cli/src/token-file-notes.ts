@@ -24,7 +24,7 @@ export interface TokenFileNote {
   readonly digest: string
   /** That of quorate's content before. The note comes first, so the file may still have that. */
   readonly previous?: string | undefined
-  /** The {@link timelessDigestOf} the last texts, the newest first. Absent up to 0.12.0. */
+  /** The {@link timelessDigestOf} the last texts, the newest first. Older notes lack it. */
   readonly recent?: readonly string[] | undefined
 }
 

@@ -49,6 +49,7 @@ const NAMES_ELSEWHERE: Readonly<Record<string, string>> = {
   renew: "`quorate token --force` refreshes now. Otherwise quorate refreshes automatically",
   list: "`quorate devices` lists the devices, `quorate logins` the logins",
   ls: "`quorate devices` lists the devices, `quorate logins` the logins",
+  members: "`quorate devices` lists the devices",
   peers: "`quorate devices` lists the devices",
   nodes: "`quorate devices` lists the devices",
   logs: "`quorate audit` shows what happened; QUORATE_LOG=debug before a command logs each step",
@@ -72,9 +73,8 @@ function namedElsewhere(message: string): string | undefined {
   return Object.hasOwn(NAMES_ELSEWHERE, word) ? NAMES_ELSEWHERE[word] : undefined
 }
 
-/** Finds a command by its name or an older one. */
 export function commandNamed(name: string, program: Command): Command | undefined {
-  return program.commands.find((one) => one.name() === name || one.aliases().includes(name))
+  return program.commands.find((one) => one.name() === name)
 }
 
 function tooMany(name: string, program: Command): string {

@@ -33,3 +33,14 @@ test("`recover` names the lost devices, and those that answer but can't decide a
   ])
   expect(previewText(POSSIBLE, { ...SETTLED, members: members.slice(0, 2) })).not.toContain("lost")
 })
+
+test("`recover` names a device that is refused as outdated, and the risk", () => {
+  const members = [
+    device("desk", true),
+    { ...device("laptop", false), turnedAway: "wrong_version" },
+  ]
+
+  expect(previewText(POSSIBLE, { ...SETTLED, members })).toMatch(
+    /These are not: "laptop"\. The version of quorate on "laptop" is too old .* sent twice\./,
+  )
+})

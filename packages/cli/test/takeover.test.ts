@@ -82,7 +82,7 @@ test("the warning of `takeover` names what the absent holder may have done, and 
   const textFor = (holder: string | null = null, quorum = true): string =>
     costText({ type: "risky", because: "in_doubt", holder }, { ...SETTLED, quorum })
 
-  expect(textFor(desk)).toMatch(/may have been used.*resent its request.*older than 0\.11\.0/)
+  expect(textFor(desk)).toMatch(/may have been used.*resent its request/)
   expect(textFor(self)).not.toContain("The same happens")
   expect(textFor(self, false)).toContain("has taken the refresh over")
 })
@@ -97,6 +97,17 @@ test("without a quorum, `takeover` warns against using the unreachable device be
   expect(text).toContain("before this one has a quorum again and has passed its tokens on")
   expect(text).toContain("quorate login --standby")
   expect(costText({ type: "safe" }, status)).toContain("may get no new token until")
+})
+
+test("`takeover` names a device that is refused as outdated, and the risk", () => {
+  const members = SETTLED.members.map((one) =>
+    one.self ? one : { ...one, name: "desk\nok", connected: false, turnedAway: "wrong_version" },
+  )
+
+  expect(
+    costText({ type: "risky", because: "no_quorum", holder: null }, { members, quorum: false }),
+  ).toMatch(/quorate on "desk\\nok" is too old .* sent twice\.$/)
+  expect(costText({ type: "safe" }, { members, quorum: true })).not.toContain("too old")
 })
 
 test("the wait for a moved device outlasts the restart that follows its search", async () => {

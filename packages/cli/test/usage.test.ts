@@ -70,13 +70,6 @@ test.each([
   },
 )
 
-test("`members` still lists the devices, and its errors name the command that was typed", async () => {
-  await expect(runWith("members", "extra")).rejects.toMatchObject({
-    message: "`members` takes no argument",
-    hint: "see `quorate members --help`",
-  })
-})
-
 test("`quorate help mcp login` explains this command, and not only `mcp`", async () => {
   printed = ""
   await runWith("mcp", "login", "--help")

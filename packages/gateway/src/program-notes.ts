@@ -21,7 +21,7 @@ const GIVEN_BACK = "given-back"
 
 export interface ProgramNote {
   readonly file: string
-  /** Absent until `adopt` has succeeded, and in the notes of 0.11.0 and older. */
+  /** Absent until `adopt` has succeeded, and in older notes. */
   readonly adoption?: Adoption | undefined
 }
 
@@ -111,7 +111,7 @@ export function adoptCommand(profile: string, { adoption, file }: ProgramNote): 
 
 /** Returns the command that logs the program in at its own server, or null if it isn't known. */
 export function loginCommandIn({ adoption }: ProgramNote): string | null {
-  // The notes of 0.12.0 have the user part of the token URL.
+  // An older note may have the user part of the token URL.
   return adoption?.loginCommand?.replace(/(?<=token_url=')[^']*/, shownUrl) ?? null
 }
 

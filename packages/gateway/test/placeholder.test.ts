@@ -17,7 +17,7 @@ import { askProof } from "../src/gateway-proof.ts"
 import { UserClients } from "../src/user-clients.ts"
 import { addUserLogin, gatewayClientsFolder } from "../src/user-logins.ts"
 import { freePort } from "../../../cluster/free-port.ts"
-import { allPlaceholdersForSecret } from "../../../src/io/machine/compat/shared-key-placeholders.ts"
+import { allPlaceholdersForSecret } from "../../../src/io/machine/keys/shared-key-placeholders.ts"
 import {
   readOrCreateProgramKey,
   readProgramKeys,

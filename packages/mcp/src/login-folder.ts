@@ -53,10 +53,7 @@ export interface RemoteRecord {
   readonly clientEndsAt: number | null
   /** All scopes that were requested so far. */
   readonly scopes: readonly string[]
-  /**
-   * How the user named the login. The program that renews it needs this. Absent if 0.2.0 wrote the
-   * record.
-   */
+  /** How the user named the login. The program that renews it needs this. Older records lack it. */
   readonly asked?: RedirectChoice | undefined
 }
 

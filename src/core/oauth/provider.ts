@@ -101,7 +101,7 @@ export function findProvider(
 
 /**
  * Returns the provider with its addresses spelled as in the known settings of the same client,
- * because the log, and releases up to 0.10.0, compare them letter by letter.
+ * because the log compares them letter by letter.
  */
 export function inKnownSpelling(
   provider: KnownProvider,

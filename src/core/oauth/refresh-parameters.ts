@@ -35,10 +35,7 @@ const TAKEN = new Set(
  */
 const LENGTH_MAX = 8_192
 
-/**
- * Checks the refresh parameters. The value is null if the login needs no refresh parameters. Then
- * devices with 0.1.0 can still refresh it.
- */
+/** Checks the refresh parameters. The value is null if the login needs no refresh parameters. */
 export function checkedRefreshParameters(
   options: RefreshParameterOptions,
 ): Parsed<RefreshParameters | null> {

@@ -126,9 +126,7 @@ export interface TargetFacts {
 
 /**
  * Returns the terms of a login and its targets. A login with several targets always has refresh
- * parameters, because 0.1.0 can't refresh a login with refresh parameters. Without refresh
- * parameters, a device with 0.1.0 could refresh it, and the new pair would lack the tokens for the
- * other targets.
+ * parameters, even if they are empty. That is part of the stored form.
  */
 export function parametersAndTargets(
   options: TargetOptions,

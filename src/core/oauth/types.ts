@@ -81,13 +81,10 @@ export interface RefreshParameters {
   readonly clientKey?: ClientKey | undefined
   /**
    * Used for the `Idempotency-Key` of each refresh, so that nobody can compute that key from the
-   * refresh token alone. If it is absent, version 0.2.0 can read the refresh parameters.
+   * refresh token alone. Older logins lack it.
    */
   readonly idempotencySecret?: string | undefined
-  /**
-   * The server and the client of a moved login. If it is absent, they are those in the log.
-   * Releases up to 0.9.0 reject this field and the next, and so send nothing.
-   */
+  /** The server and the client of a moved login. If it is absent, they are those in the log. */
   readonly client?: ClientIdentity | undefined
   /** Absent if the server takes the standard requests. */
   readonly format?: RequestFormat | undefined
@@ -120,8 +117,8 @@ export interface PreparedRequest {
   readonly headers: Pairs
   readonly body: string
   /**
-   * True if releases up to 0.9.0 must not find the response in the journal. They can't keep its
-   * tokens, and would revoke them at the server that the log names.
+   * True if the response is journaled in the form for a moved login. A reader that doesn't know
+   * that form finds no response, and so can't send its tokens to the server in the log.
    */
   readonly hidesResponse?: boolean | undefined
 }

@@ -44,8 +44,8 @@ export interface AtRestCipher {
   seal(plain: Uint8Array, context: string): Uint8Array
   /** @throws QuorateError `KEY_UNUSABLE` if the key doesn't fit or the bytes were changed. */
   open(sealed: Uint8Array, context: string): Uint8Array
-  /** Only for the committer. Absent in a running program of 0.9.0 or older. */
-  exportKey?(): Uint8Array
+  /** Only for the committer. */
+  exportKey(): Uint8Array
 }
 
 /** What a token key encrypts. */
@@ -70,8 +70,8 @@ export interface Keyring {
    * Encrypts with the newest key for this purpose.
    *
    * @param hasRefreshParameters true if the text is a refresh token together with its refresh
-   *   parameters. The name of the algorithm then says so. That keeps 0.1.0 from opening it: that
-   *   release would send the whole text as the token.
+   *   parameters. The name of the algorithm then says so, so that the whole text is never taken for
+   *   the token.
    * @throws QuorateError `KEY_UNUSABLE` if there is no key.
    */
   seal(

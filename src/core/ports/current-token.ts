@@ -76,10 +76,7 @@ export interface CurrentToken {
   readonly halfLifeMs?: number | undefined
   /** True if the server is known to revoke this token when it issues the next one. */
   readonly hasOneToken?: boolean | undefined
-  /**
-   * The early refresh may begin this long before the expiry, in ms. Absent if a program of 0.12.0
-   * or older runs the member.
-   */
+  /** The early refresh may begin this long before the expiry, in ms. Absent if that isn't known. */
   readonly earlyRefreshMs?: number | undefined
   /** Until when this token won't be replaced. Absent if it may be replaced at any time. */
   readonly held?: RefreshHoldTimes | undefined

@@ -1,6 +1,6 @@
 /**
  * What the members tell each other for their standby logins. It is encrypted with the access token.
- * Releases up to 0.6.0 drop it when they refresh, so each member keeps a copy and restores it.
+ * A stored pair may lack it, so each member keeps a copy and restores it.
  */
 
 import type { LoginRequest } from "../oauth/login-request.ts"

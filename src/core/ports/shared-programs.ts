@@ -18,8 +18,8 @@ export interface SharedPrograms {
     readonly devices: readonly string[]
     readonly programs: PlaceholdersByDevice
     /**
-     * The keys with which 0.4.0 makes placeholders. Null if a device that may not read tokens any
-     * more can have them.
+     * The keys of shared-key placeholders. Null if a device that may not read tokens any more can
+     * have them.
      */
     readonly oldKeys: readonly string[] | null
   }): void

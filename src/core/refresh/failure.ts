@@ -17,7 +17,7 @@ export interface Refusals {
   readonly networks: readonly string[]
   /** True if the newest attempt failed for another reason, such as a lost connection. */
   readonly isOlder: boolean
-  /** True if the cause names that other reason. Releases before 0.10.0 keep the old cause. */
+  /** True if the cause names that other reason. In older entries it names the first one. */
   readonly hasLaterCause?: boolean | undefined
 }
 

@@ -54,7 +54,7 @@ type StageMember = StageStatus["members"][number]
 export interface AdviceMember extends StageMember {
   readonly lastSeen?: number | null | undefined
   readonly invitedBy?: MemberId | undefined
-  readonly release?: string | undefined
+  readonly turnedAway?: string | undefined
   readonly isRestored?: boolean | undefined
 }
 

@@ -35,6 +35,13 @@ export function absentDevices(status: Pick<AdviceStatus, "members">): readonly A
   return otherDevices(status).filter(({ connected }) => !connected)
 }
 
+/** Returns the devices that this one refuses because their quorate is too old. */
+export function refusedDevices({
+  members,
+}: Pick<AdviceStatus, "members">): readonly AdviceMember[] {
+  return members.filter(({ turnedAway }) => turnedAway === "wrong_version")
+}
+
 export const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
 export const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
 /** The devices behind an error have no names of their own, and share a description. */

@@ -74,7 +74,7 @@ export interface StageTexts {
   readonly nextAttempt?: string
   /** Follows the request to log in if there is no quorum. */
   readonly loginNeedsQuorum?: string
-  /** Follows the warning of `vote`, and names the devices that it may lock out. */
+  /** Follows the warnings of `take-over` and `recover` if a device is refused as outdated. */
   readonly notUpdated?: string
   /** Follows the precaution `stay-near` if no further device can vote. */
   readonly noVoteLeft?: string

@@ -24,8 +24,8 @@ const KEPT_VARIABLES = [
   "NODE_EXTRA_CA_CERTS",
   "NODE_USE_SYSTEM_CA",
   "NODE_COMPILE_CACHE",
-  // A committer gets the application's whole environment through a pipe, but one of 0.9.0 or older
-  // has only these. It must apply the same limit as any other primary process.
+  // A committer gets the rest of the application's environment only after it has started. It must
+  // apply the same limit as any other primary process.
   "QUORATE_REFRESHES_PER_MINUTE",
   // That process also updates the note by which a restored profile is detected. These four say
   // where that is.

@@ -8,8 +8,8 @@ import { profileDirectory } from "./profile.ts"
 import { isWindows } from "./windows/access.ts"
 
 /**
- * Releases up to 0.11.0 made a folder with the name `~` in the working directory. A profile there
- * stays in use, because it has the login.
+ * An existing profile below a folder with the name `~` in the working directory stays in use,
+ * because it has the login.
  *
  * @throws QuorateError `INVALID_OPTIONS` if there is no home directory.
  */

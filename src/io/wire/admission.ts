@@ -26,7 +26,7 @@ export interface Admission {
   readonly member: MemberId
   /** How often the cluster was recovered from a lost quorum before this admission. */
   readonly incarnation: number
-  /** The level of the log. It is absent for level 1, so that 0.1.0 can read the admission. */
+  /** The level of the log. It is absent for level 1. */
   readonly level?: number | undefined
   /** The members with which the log began. Some of them may have left since. */
   readonly founders: MembersFile

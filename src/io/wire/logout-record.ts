@@ -7,7 +7,7 @@ import type { LogoutRecord } from "../../core/refresh/logout-record.ts"
 import type { Epoch } from "../../core/refresh/types.ts"
 
 export interface StoredLogoutRecord extends LogoutRecord {
-  /** What was written to the blobs `logout` and `withheld` together with this record. */
+  /** What the blobs `logout` and `withheld` held when this record was written. */
   readonly copies: { readonly logout: Epoch; readonly withheld: Epoch }
 }
 

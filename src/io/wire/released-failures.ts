@@ -31,10 +31,7 @@ const LATER_CAUSE = /^(then|upper)_(.+)$/
 const NETWORKS_MAX = 3
 const NETWORK_NAME_LENGTH = 5
 const NO_NETWORK = "x"
-/**
- * Stands for an unknown number of requests, because releases before 0.5.0 always stop there. So the
- * second request is stored as 3.
- */
+/** Stands for an unknown number of requests, so the second request is stored as 3. */
 const UNKNOWN_SENDS = 2
 
 export type PackedFailure<T extends Failure> = Omit<T, keyof FailureDetails>

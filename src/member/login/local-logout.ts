@@ -14,10 +14,9 @@ import {
 } from "../../core/refresh/logout-record.ts"
 import { findMemberById } from "../../core/refresh/state/members.ts"
 import type { ClusterState, Epoch, MemberId } from "../../core/refresh/types.ts"
-import type { StoredLogoutRecord } from "../../io/wire/logout-record.ts"
 import { type LogoutView, submitLogout } from "./login.ts"
 import type { Proposals } from "../raft/proposals.ts"
-import { readLogoutRecord, writeLogoutRecord } from "../state/saved-logout.ts"
+import { readLogoutRecord, type SavedLogout, writeLogoutRecord } from "../state/saved-logout.ts"
 import type { StateMachine } from "../state/state-machine.ts"
 import type { MemberStore } from "../store.ts"
 
@@ -33,8 +32,7 @@ export interface LocalLogoutOptions {
 
 export class LocalLogout implements LogoutView {
   readonly #options: LocalLogoutOptions
-  #record: LogoutRecord
-  #stored: StoredLogoutRecord
+  #saved: SavedLogout
   #isProposing = false
   /** True if there has been another logout since the last proposal. */
   #isProposalOutdated = false
@@ -42,9 +40,11 @@ export class LocalLogout implements LogoutView {
   /** @throws QuorateError kind `store`. */
   constructor(options: LocalLogoutOptions) {
     this.#options = options
-    const { record, stored } = readLogoutRecord(options.storage, options)
-    this.#record = record
-    this.#stored = stored
+    this.#saved = readLogoutRecord(options.storage, options)
+  }
+
+  get #record(): LogoutRecord {
+    return this.#saved.record
   }
 
   get #state(): ClusterState {
@@ -138,7 +138,6 @@ export class LocalLogout implements LogoutView {
   }
 
   #save(record: LogoutRecord): void {
-    this.#record = record
-    this.#stored = writeLogoutRecord(this.#options.storage, this.#stored, record, this.#state)
+    this.#saved = writeLogoutRecord(this.#options.storage, this.#saved, record)
   }
 }

@@ -1,8 +1,8 @@
 /**
  * The JSON that is encrypted and then stored as a pair's access token. It contains the token itself
  * and everything else that only members with access to the tokens may read. New fields may be
- * added, but existing ones are never changed or removed. A program of 0.1.0 reads the first two
- * fields, ignores the others, and leaves them out of the pairs that it makes.
+ * added, but existing ones are never changed or removed. A program leaves the fields that it
+ * doesn't know out of the pairs that it makes, so a stored pair may have only the first two.
  *
  * A pair has one access token of its own, which every release of quorate can read. The tokens for
  * the login's other targets are stored beside it, and may come from earlier refreshes.
@@ -36,7 +36,7 @@ export interface LoginFacts extends LoginNotes {
   readonly dpopKey?: SigningKey | undefined
   /** A copy of `RefreshParameters.client`, for those who only read the access token. */
   readonly client?: ClientIdentity | undefined
-  /** See `LoginTokens.importedScope`. Releases up to 0.9.0 leave it out. */
+  /** See `LoginTokens.importedScope`. */
   readonly importedScope?: string | undefined
   /** The name of the account, such as an email address. */
   readonly account?: string | undefined
@@ -51,16 +51,13 @@ export interface LoginFacts extends LoginNotes {
    * Otherwise absent.
    */
   readonly refreshesLate?: boolean | undefined
-  /**
-   * True if the server's metadata has shown that a refresh revokes the previous access token.
-   * Releases up to 0.12.0 leave it out.
-   */
+  /** True if the server's metadata has shown that a refresh revokes the previous access token. */
   readonly hasOneToken?: boolean | undefined
   /** The additional fields in the newest response of the server that had any. */
   readonly serverFields?: ServerFields | undefined
-  /** What the devices tell each other about their programs. Releases up to 0.4.0 leave it out. */
+  /** What the devices tell each other about their programs. */
   readonly programs?: PlaceholdersByDevice | undefined
-  /** The keys with which 0.4.0 makes and recognises placeholders. No other release needs them. */
+  /** The keys of shared-key placeholders. */
   readonly programKeys?: readonly string[] | undefined
 }
 
@@ -87,7 +84,7 @@ export interface TokenExtras {
   readonly others?: readonly OtherToken[] | undefined
   /**
    * When the ID token expires, by the clock that dated this pair. Absent if that token came with
-   * this pair. Releases up to 0.12.0 leave it out.
+   * this pair.
    */
   readonly idTokenEndsAtMs?: number | undefined
   /**

@@ -1,8 +1,7 @@
 /**
  * What a refresh needs, as it is encrypted in the log: the refresh token alone, or with the
- * parameters of its login. The form stays the same until the next login, because a member that runs
- * 0.1.0 treats a pair that it can't decrypt as forged, and restores the previous pair. If it could
- * decrypt the previous one, a used refresh token would return.
+ * parameters of its login. The form stays the same until the next login. A member that couldn't
+ * read a new form might restore the previous pair, and so a used refresh token.
  */
 
 import { asObjectOrEmpty, parseJson } from "../../core/oauth/json.ts"

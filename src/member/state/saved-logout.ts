@@ -1,14 +1,13 @@
 /**
- * Reads and writes the logout record. Releases up to 0.8.0 know only the blobs `logout` and
- * `withheld`, so these get a copy of the record's epochs. If a copy has changed since, such a
- * release has used the profile, and the copy counts.
+ * Reads and writes the logout record. An earlier format has only two epochs, in the blobs `logout`
+ * and `withheld`. The record notes the values that it covers, and a blob with another value counts
+ * instead of the record.
  */
 
 import { isDeepStrictEqual } from "node:util"
 
 import type { BlobName, BlobReader } from "../../core/ports/storage.ts"
 import {
-  lastEpochOf,
   type LoginRange,
   type LogoutRecord,
   NO_LOGOUT,
@@ -26,8 +25,10 @@ import type { MemberStore } from "../store.ts"
 
 export interface SavedLogout {
   readonly record: LogoutRecord
-  /** The record's blob, with the copies as they are now. */
+  /** The record's blob. */
   readonly stored: StoredLogoutRecord
+  /** The epochs in the two blobs of the earlier format. */
+  readonly copies: StoredLogoutRecord["copies"]
 }
 
 const NOTHING_STORED: StoredLogoutRecord = { ...NO_LOGOUT, copies: { logout: 0, withheld: 0 } }
@@ -41,11 +42,12 @@ export function readLogoutRecord(
   member: { readonly self: MemberId; readonly incarnation: number },
 ): SavedLogout {
   const bytes = storage.readBlob("logout-record")
-  const { copies: written, ...saved } = (bytes && decodeLogoutRecord(bytes)) ?? NOTHING_STORED
+  const stored = (bytes && decodeLogoutRecord(bytes)) ?? NOTHING_STORED
+  const { copies: written, ...saved } = stored
   const copies = { logout: readEpoch(storage, "logout"), withheld: readEpoch(storage, "withheld") }
   const estate = storage.readBlob("estate")
   const oldLog = estate?.length ? decodeState(estate) : null
-  // The copies have the epochs of the old log until the old release has carried that over.
+  // The copies have the epochs of the old log until that is carried over.
   const incarnation = oldLog === null ? member.incarnation : (oldLog.incarnation ?? 0)
   const imported = (upTo: Epoch): LoginRange => ({ incarnation, upTo })
   const record = {
@@ -53,7 +55,7 @@ export function readLogoutRecord(
     ...(copies.logout !== written.logout && { ends: imported(copies.logout), revokes: false }),
     ...(copies.withheld !== written.withheld && { withholds: imported(copies.withheld) }),
   }
-  return { record: withLogoutOf(oldLog, record, member.self), stored: { ...saved, copies } }
+  return { record: withLogoutOf(oldLog, record, member.self), stored, copies }
 }
 
 /** If a log that was given up ends with a logout, the recovered log may lack that logout. */
@@ -67,29 +69,16 @@ function withLogoutOf(
   return withLogout(record, oldLog, { epoch: oldLog.epoch - 1, revokes: false })
 }
 
-/**
- * Writes the blobs that differ from `before`. The copies come first, so that a crash in between
- * looks like the use of an old release, and loses no logout.
- *
- * @returns what is stored now, or will be once the disk has room.
- */
+/** @returns what is stored now, or will be once the disk has room. */
 export function writeLogoutRecord(
   store: MemberStore,
-  before: StoredLogoutRecord,
+  { copies, stored: before }: SavedLogout,
   record: LogoutRecord,
-  state: ClusterState,
-): StoredLogoutRecord {
-  const copies = {
-    logout: lastEpochOf(record.ends, state),
-    withheld: lastEpochOf(record.withholds, state),
-  }
+): SavedLogout {
   const stored = { ...record, copies }
-  if (isDeepStrictEqual(stored, before)) return before
-  for (const name of ["withheld", "logout"] as const)
-    if (copies[name] !== before.copies[name])
-      store.writeBlobEventually(name, Buffer.from(String(copies[name]), "utf8"))
-  store.writeBlobEventually("logout-record", encodeLogoutRecord(stored))
-  return stored
+  if (!isDeepStrictEqual(stored, before))
+    store.writeBlobEventually("logout-record", encodeLogoutRecord(stored))
+  return { record, stored, copies }
 }
 
 function readEpoch(storage: BlobReader, name: BlobName): Epoch {

@@ -66,8 +66,8 @@ export interface InviteOptions {
   /**
    * The new device's address, as `HOST:PORT`, for an inviter that the new device can't reach, such
    * as a laptop behind NAT. The inviter dials it until the invitation ends. The ticket tells the
-   * new device to listen on that port, which it keeps, and all members learn the address. The new
-   * device needs 0.6.0 or later. Can't be combined with `code`.
+   * new device to listen on that port, which it keeps, and all members learn the address. Can't be
+   * combined with `code`.
    *
    * @defaultValue only the new device dials
    */

@@ -35,11 +35,8 @@ export interface InviteDependencies {
   readonly admit: Admit
   /** Present if the member runs in this process. */
   readonly memberPort?: MemberPort | undefined
-  /**
-   * Holds each invitation only while it listens, so that the owner can withdraw it. Absent if a
-   * running process of 0.12.0 or older loads this module after an update.
-   */
-  readonly listening?: Set<Pick<ServedInvitation, "withdraw">> | undefined
+  /** Holds each invitation only while it listens, so that the owner can withdraw it. */
+  readonly listening: Set<Pick<ServedInvitation, "withdraw">>
 }
 
 /** @throws QuorateError `INVALID_OPTIONS`, `PAIRING_LOCKED` for a code after three wrong ones. */
@@ -77,8 +74,8 @@ export async function openInvitation(
     confirm: options.confirm ?? null,
     attempted,
   })
-  listening?.add(invitation)
-  void invitation.closed.then(() => listening?.delete(invitation))
+  listening.add(invitation)
+  void invitation.closed.then(() => listening.delete(invitation))
   void invitation.ended.then(noteOpenTicket(directory.path, invitation.expiresAtMs))
   let spoken: ShortCodeInvitation | null = null
   try {

@@ -7,7 +7,7 @@
 
 import { invariant } from "../../core/base/assert.ts"
 import { refusedError } from "../../core/base/errors.ts"
-import { WEIGHTED_VOTES_LEVEL } from "../../core/refresh/votes.ts"
+import { JOIN_LEVEL } from "../../core/base/releases.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Capability } from "../../core/refresh/types.ts"
 import { endCommitter, hasCommitter } from "../../io/machine/committer-files.ts"
@@ -128,7 +128,7 @@ export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array)
       return {
         identity,
         newcomer,
-        describe: () => withNewerFields(newcomer, identity),
+        describe: () => withHybridKey(newcomer, identity),
         complete: (admission) => writeProfile(opened, { name, ...places }, admission),
         [Symbol.dispose]: () => {
           storage.close()
@@ -145,12 +145,12 @@ export async function prepareJoin(options: JoinOptions, ticketHash?: Uint8Array)
   }
 }
 
-/** Adds the fields that releases after 0.1.0 expect. */
-export async function withNewerFields<Told extends object>(
+/** Completes a device's description. The key takes a while to compute. */
+export async function withHybridKey<Told extends object>(
   newcomer: Told,
   identity: Pick<Identity, "hybridKey">,
 ): Promise<Told & Pick<Newcomer, "hybridKey" | "level">> {
-  return { ...newcomer, level: WEIGHTED_VOTES_LEVEL, hybridKey: await identity.hybridKey() }
+  return { ...newcomer, level: JOIN_LEVEL, hybridKey: await identity.hybridKey() }
 }
 
 /** Addresses with port 0 or for all interfaces. No other device can call them. */

@@ -8,12 +8,8 @@ import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts
 import { raceWithAbort } from "../keep-alive.ts"
 import { isReady, waitUntil } from "../status/wait-for-status.ts"
 
-/**
- * A running process of an older release loads the login's code after an update, and passes its own
- * coordinator, which may lack the newer calls.
- */
-type Cluster = Pick<Coordinator, "status"> &
-  Partial<Pick<Coordinator, "catchUp" | "clock" | "confirmState">>
+type Cluster = Pick<Coordinator, "catchUp" | "confirmState" | "status"> &
+  Partial<Pick<Coordinator, "clock">>
 
 /** How long to wait for a coordinator that can't confirm its state, in ms. */
 const READY_MS = 10_000
@@ -37,10 +33,10 @@ export async function confirmState(cluster: Cluster, ended: AbortSignal): Promis
   }
 }
 
-/** Neither a fleet nor a primary process of 0.8.0 or older can confirm. */
+/** A fleet can't confirm. */
 async function confirmOrWait(cluster: Cluster, ended: AbortSignal): Promise<boolean> {
-  if ((await cluster.confirmState?.()) === true) return true
-  await cluster.catchUp?.()
+  if (await cluster.confirmState()) return true
+  await cluster.catchUp()
   return waitUntil(cluster, ended, READY_MS, isReady)
 }
 
@@ -53,8 +49,8 @@ export async function findQuorum(cluster: Cluster, ended: AbortSignal): Promise<
   const hasQuorum = ({ quorum }: ClusterStatus): boolean => quorum
   try {
     while (!(await waitUntil(cluster, ended, SEARCH_PAUSE_MS, hasQuorum))) {
-      const search = cluster.confirmState?.().catch(() => false)
-      if (search !== undefined) await raceWithAbort(search, ended)
+      const search = cluster.confirmState().catch(() => false)
+      await raceWithAbort(search, ended)
     }
     return true
   } catch {

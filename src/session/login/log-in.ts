@@ -48,8 +48,8 @@ export interface LogInDependencies extends AttemptDependencies {
   readonly refuse: () => void
   /** See `SessionProvider.prepareLogin`. */
   readonly prepare?: () => Promise<void>
-  /** The settings in the log. Absent if a process of 0.9.0 or older has loaded this file. */
-  readonly agreed?: () => ProviderSettings | null
+  /** The settings in the log. */
+  readonly agreed: () => ProviderSettings | null
   /**
    * Gives the tokens to the cluster.
    *
@@ -82,7 +82,7 @@ export async function logIn(
     const provider = dependencies.provider()
     const found = await serverOf(dependencies, provider, ended)
     await endEarlierLogin(coordinator, ended)
-    const own = withOwnScope(options, provider, dependencies.agreed?.() ?? provider.settings)
+    const own = withOwnScope(options, provider, dependencies.agreed() ?? provider.settings)
     const access = requestedAccess({ ...own, targets: options.targets })
     const asks = omitUndefined({ ...access, terms: withProviderParameters(access.terms, provider) })
     assertTargetsSupported(found.known, asks)

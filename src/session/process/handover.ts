@@ -12,8 +12,8 @@ import { networkSettings } from "../../io/machine/caller-settings.ts"
 import type { ClusterOptions, SessionSettings } from "../../io/wire/options/session.ts"
 
 export interface Handover {
-  /** The profile's key, in base64. Absent if code of 0.9.0 or older has opened it. */
-  readonly key?: string | undefined
+  /** The profile's key, in base64. */
+  readonly key: string
   readonly policy: RefreshPolicy
   /** The options that the profile doesn't store. */
   readonly cluster: Pick<ClusterOptions, "mdns" | "relay" | "witnessKeys">
@@ -31,9 +31,8 @@ export function encodeHandover(
   policy: RefreshPolicy,
   { mdns, relay, relayAsWitness, witnessKeys }: SessionSettings["cluster"],
 ): Uint8Array {
-  const key = cipher.exportKey?.()
   const handover: Handover = {
-    key: key && Buffer.from(key).toString("base64"),
+    key: Buffer.from(cipher.exportKey()).toString("base64"),
     policy,
     cluster: { mdns, relay: relay === relayAsWitness ? relay : undefined, witnessKeys },
     environment: boundedEnvironment({

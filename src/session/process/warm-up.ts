@@ -45,19 +45,14 @@ type OpenUnlogged = (options: SessionOptions) => Promise<Session>
 
 let prepared: Promise<void> | null = null
 
-/**
- * Loads what a primary process needs and runs it once. Further calls do nothing.
- *
- * @param open absent in a process of 0.9.0 or older that loads this file after an update. Such a
- *   process only loads the code.
- */
-export function prepare(open?: OpenUnlogged): Promise<void> {
+/** Loads what a primary process needs and runs it once. Further calls do nothing. */
+export function prepare(open: OpenUnlogged): Promise<void> {
   return (prepared ??= loadAndWarmUp(open))
 }
 
-async function loadAndWarmUp(open: OpenUnlogged | undefined): Promise<void> {
+async function loadAndWarmUp(open: OpenUnlogged): Promise<void> {
   await loadPrimaryCode(() => pause(PAUSE_FOR_APPLICATION_MS))
-  if (open !== undefined && hasUnixPaths() && existsSync(STAGE)) await warmUp(open)
+  if (hasUnixPaths() && existsSync(STAGE)) await warmUp(open)
 }
 
 /** Leaves no timer, file or packet behind. */

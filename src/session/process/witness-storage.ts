@@ -69,14 +69,14 @@ const CALL_MS = 20_000
  * @param given the URL in the application's options. If null, the profile has one.
  * @param givenKeys the keys in those options. They are saved once they have worked, so that the
  *   profile's other processes can use the bucket too.
- * @param profile its real path. A running process of 0.11.0 doesn't pass it.
+ * @param profile its real path.
  */
 export function useWitnessStorage<T extends MemberOptions>(
   options: T,
   atRest: AtRestCipher,
   given: string | null,
-  givenKeys?: BucketKeys,
-  profile?: string,
+  givenKeys: BucketKeys | undefined,
+  profile: string,
 ): T {
   const saved = savedUrl(options, atRest)
   const url = given === null ? saved : completeUrl(given)
@@ -137,7 +137,7 @@ export function useWitnessStorage<T extends MemberOptions>(
  * again.
  *
  * @param given has the keys of the process that has asked for the setup.
- * @param profile its real path. A running process of 0.11.0 doesn't pass it.
+ * @param profile its real path.
  * @returns false if the member already uses them.
  * @throws QuorateError as the command `witness-storage` describes.
  */
@@ -145,7 +145,7 @@ export async function setUpWitnessStorage(
   member: Member,
   atRest: AtRestCipher,
   given: CommandArgument<"witness-storage">,
-  profile?: string,
+  profile: string,
 ): Promise<boolean> {
   const request = { url: completeUrl(given.url), keys: given.keys, vote: given.vote }
   return runLatestSetup(member, request, (replaced) =>
@@ -158,7 +158,7 @@ async function setUp(
   atRest: AtRestCipher,
   { keys, url, vote = false }: CommandArgument<"witness-storage">,
   replaced: AbortSignal,
-  profile: string | undefined,
+  profile: string,
 ): Promise<boolean> {
   const { context } = member
   const device = new WitnessRunnerView(member)
@@ -279,7 +279,7 @@ function urlChange(saved: Objects, next: Objects): UrlChange {
 
 /**
  * The saved keys come first, because those in the environment are often for another account. They
- * count only for the URL that they were saved with, which 0.7.0 changes without them.
+ * count only for the URL that they were saved with.
  *
  * @param given the keys for a new URL, which may have replaced the saved ones at this URL too.
  */

@@ -234,7 +234,7 @@ export interface PersistedToken extends CurrentToken {
    * doesn't identify its runs. Absent in old profiles.
    */
   readonly boot?: string | undefined
-  /** See `recoveryCount`. Absent up to 0.8.0. */
+  /** See `recoveryCount`. Older records lack it. */
   readonly recoveries?: number | undefined
 }
 

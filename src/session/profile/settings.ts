@@ -38,15 +38,14 @@ export interface ProfileRecord {
   readonly name: string
   readonly listen: readonly string[]
   /**
-   * True if the user or an application named these addresses. Absent if not, or if 0.1.0 wrote this
-   * record.
+   * True if the user or an application named these addresses. Absent if not, and in early records.
    */
   readonly isListenChosen?: boolean | undefined
   /** Null if the profile joined a cluster and knows the provider only from its log. */
   readonly provider: ProfileProvider | null
   /**
    * The providers with which applications have opened the profile, one for each client, and the
-   * newest last. Releases up to 0.9.0 keep this field, but only read `provider`.
+   * newest last.
    */
   readonly applications?: readonly KnownProvider[] | undefined
   /** Earlier `applications` whose client secret, headers or encoding an update has changed. */
@@ -57,10 +56,7 @@ export interface ProfileRecord {
 
 /** The provider that a profile was set up with, but with the newest client secret. */
 export interface ProfileProvider extends KnownProvider {
-  /**
-   * The settings that the cluster was last given on this device. Releases up to 0.9.0 accept only
-   * these and the original `settings`.
-   */
+  /** The settings that the cluster was last given on this device. */
   readonly changed?: ProviderSettings | undefined
   /**
    * The scope that another version of the application gave the cluster at its first login. Absent

@@ -81,7 +81,7 @@ export function loginEquivalenceKey({
     [target ?? {}, ...targets].map(keyOfTarget),
     refreshParameters?.parameters ?? [],
     refreshParameters?.dpopKey !== undefined,
-    // Without parameters the text is the one that 0.6.0 has stored.
+    // Without parameters the text is the one in existing bindings.
     ...parameters.map((pair) => JSON.stringify(pair)).toSorted(),
   ])
 }

@@ -34,7 +34,7 @@ export interface Binding {
   readonly isLoggedOut?: boolean | undefined
   /** Set once a shared login has ended. The standby login may have been revoked with it. */
   readonly suspicion?: StandbyValidityDoubt | undefined
-  /** Written by 0.6.0 if it guessed that this standby login had revoked the shared one. */
+  /** No longer written. It was a guess that this standby login had revoked the shared one. */
   readonly isSingleGrant?: boolean | undefined
 }
 

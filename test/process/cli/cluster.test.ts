@@ -41,7 +41,7 @@ test("`status` and `members` print exactly the documented JSON keys, with times 
   await one.loggedIn()
 
   const status = await one.json("status")
-  const members = await one.json("members")
+  const members = await one.json("devices")
 
   expect(Object.keys(status.value)).toEqual(STATUS_KEYS)
   expect(status).toMatchObject({
@@ -58,7 +58,7 @@ test("`status` and `members` print exactly the documented JSON keys, with times 
   expect(member).toMatchObject({ role: "voter", connected: true, generation: 1, self: true })
   expect(member?.["id"]).toBe(status.value["leader"])
   expect((await one.run("status")).stdout).toMatch(/^\S+ at 127\.0\.0\.1:\d+\nReady\. If this /)
-  expect((await one.run("members")).stdout).toMatch(/^DEVICE +STATE .+\n\S+ +here /)
+  expect((await one.run("devices")).stdout).toMatch(/^DEVICE +STATE .+\n\S+ +here /)
 })
 
 test("`status` without a login says what to do", async () => {

@@ -30,7 +30,7 @@ test(
     )
     const { code, stderr } = await inviting.ended
     const token = await one.run("token", "--cached-only", ...profileOf(one, "phone"))
-    const members = await one.run("members")
+    const members = await one.run("devices")
 
     const { fingerprint } = joined.value
     expect(joined).toMatchObject({ code: 0, value: { joined: true, generation: 1 } })
@@ -53,7 +53,7 @@ test(
     const joined = await one.run("join", ticket, "--name", "server", ...profileOf(one, "server"))
     await inviting.ended
     const token = await one.json("token", "--cached-only", ...profileOf(one, "server"))
-    const { value } = await one.json("members")
+    const { value } = await one.json("devices")
 
     expect(joined).toMatchObject({ code: 0, stdout: expect.stringContaining("It is a witness") })
     expect(token.code).not.toBe(0)
@@ -78,7 +78,7 @@ test(
     await inviting.ended
     const file = one.file("response.json", JSON.stringify(await one.server.mint()))
     const login = await one.run("login", "--import", file)
-    const { value } = await one.json("members")
+    const { value } = await one.json("devices")
 
     expect([joined.code, login]).toMatchObject([0, { code: 0 }])
     expect(joined.stderr).toMatch(/devices (?:can )?reach this one/)
@@ -237,7 +237,7 @@ test.for(["up", "join"])(
     const { code, stderr } = await one.startHere([paste], command, "--json", ...laptop).ended
 
     expect(code, stderr).toBe(0)
-    expect((await one.json("members")).value["members"]).toHaveLength(2)
+    expect((await one.json("devices")).value["members"]).toHaveLength(2)
   },
 )
 

@@ -215,7 +215,7 @@ test("only the commands that are meant for it create a profile", async () => {
     ["token"],
     ["token", "--cached-only"],
     ["status"],
-    ["members"],
+    ["devices"],
     ["logout"],
     ["takeover"],
   ]

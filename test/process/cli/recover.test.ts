@@ -81,7 +81,7 @@ test(
     const ran = await one.startHere(answers, "recover", ...phone.at).ended
 
     expect(ran).toMatchObject({ code: 0, stderr: expect.stringMatching(/removed "/) })
-    const { value } = await one.json("members", ...phone.at)
+    const { value } = await one.json("devices", ...phone.at)
     expect(value["members"]).toMatchObject([{ name: "phone" }])
   },
 )
@@ -113,7 +113,7 @@ test("a witness votes, cannot read a token, and refuses to invite or remove memb
 
   await running.prints(/"event":"witness"/)
 
-  const members = await one.json("members")
+  const members = await one.json("devices")
   const [{ id, name }] = members.value["members"] as [{ id: string; name: string }]
   const acts = [["token"], ["invite"], ["remove", id], ["logout"]]
   const refused = []

@@ -20,9 +20,9 @@ test(
     await expect.poll(holder).toBe(phone.id)
 
     const refused = await one.json("remove", "phone", ...desk.at)
-    const still = await one.json("members", ...desk.at)
+    const still = await one.json("devices", ...desk.at)
     const removed = await one.json("remove", phone.id.slice(0, 12), "--holder-is-gone", ...desk.at)
-    const left = await one.json("members", ...desk.at)
+    const left = await one.json("devices", ...desk.at)
 
     expect(refused).toMatchObject({ code: 6, value: { error: { code: "HOLDS_TURN" } } })
     expect(errorOf(refused.value)["message"]).toContain(
@@ -93,7 +93,7 @@ test(
     const token = await one.json("token", ...desk.at)
     const invited = await one.json("invite", ...desk.at)
     const tookOver = await one.json("takeover", "--yes", ...desk.at)
-    const members = await one.json("members", ...phone.at)
+    const members = await one.json("devices", ...phone.at)
     const newer = await one.json("token", "--force", ...phone.at)
     const alone = await one.json("leave", ...phone.at)
 

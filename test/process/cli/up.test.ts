@@ -63,7 +63,7 @@ test.runIf(process.platform === "linux")(
     const second = await one.runWithInput(`${ticket}\n`, "up", "-", ...options)
     const again = await one.json("up", ticket, ...phone)
     const moved = await one.run("invite", "--listen", "127.0.0.3:0", "--expires", "10s")
-    const members = await one.json("members")
+    const members = await one.json("devices")
     await one.run("invite")
     const whileOpen = await one.run("status")
 

@@ -55,6 +55,7 @@ async function withoutQuorum(
         subscribe: () => () => {},
         token: () => null,
       },
+      agreed: () => null,
       provider: () => ({
         clientSecret: null,
         settings: {

@@ -10,7 +10,7 @@ import {
 import { type CommitterRole, runCommitter } from "../../../src/session/process/committer-life.ts"
 
 /** Starts a committer whose device holds a lock in doubt. The test changes the returned facts. */
-async function committer(policy: RefreshPolicy | null = DEFAULT_REFRESH_POLICY) {
+async function committer(policy: RefreshPolicy = DEFAULT_REFRESH_POLICY) {
   vi.useFakeTimers({ now: 0 })
   onTestFinished(() => void vi.useRealTimers())
   const timer: Clock["timer"] = (atMs, fire) => (setTimeout(fire, atMs - Date.now()), () => {})
@@ -77,9 +77,8 @@ test("a committer refreshes only for a caller, and sends nothing once it was tol
 })
 
 test("a committer serves an application while it has a quorum, and otherwise yields", async () => {
-  const { after, facts, role } = await committer()
+  const { after, facts } = await committer()
   facts.clients = 1
-  expect(role.admits()).toBe(true)
   expect(await after(6_000)).toMatchObject({ isOpen: true, isUsed: true })
 
   facts.quorum = false
@@ -104,14 +103,6 @@ test("a committer answers the command that has ended its work", async () => {
   facts.isAnswering = false
 
   expect(await after(100)).toMatchObject({ hasEnded: true })
-})
-
-test("without the application's policy, a committer neither resends nor serves", async () => {
-  const { after, role } = await committer(null)
-  expect(await after(1_000)).toMatchObject({ isOpen: true, isUsed: false })
-
-  expect([role.policy.lastResort, role.admits()]).toEqual(["ask", false])
-  expect(await after(100)).toMatchObject({ isOpen: false, hasEnded: false })
 })
 
 const grace = (windowSeconds: number): ReplayPolicy => ({

@@ -8,7 +8,6 @@ import { expect, test } from "vitest"
 
 import type { SessionEvent } from "../../../src/index.ts"
 import { profileDirectory } from "../../../src/io/machine/profile.ts"
-import { commitKept } from "../../../src/session/process/commit-kept.ts"
 import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
 import { openKey } from "../../../src/session/profile/settings.ts"
 import { StandbyFiles, standbyProfile } from "../../../src/session/standby/files.ts"
@@ -362,13 +361,11 @@ test("right after a switch, the saved token from before it isn't served", async 
   expect((await readCachedToken(profile))?.leftMs).toBeLessThan(0)
 })
 
-test("the standby login has no key of its own, and the committer opens it with the parent's", async () => {
+test("the standby login has no key of its own", async () => {
   const { profile, session } = await oneDevice(await server())
   await inBrowser(session, { standby: true })
   await session.close()
   const standby = profileDirectory(standbyProfile(profile, standbyIds(profile)[0] ?? ""))
-
-  await commitKept(standby.path, undefined, "file")
 
   expect([standby.courierDb, standby.keyFile, standby.keychainFile].map(existsSync)).toEqual([
     true,

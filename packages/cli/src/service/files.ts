@@ -19,7 +19,7 @@ export interface Service {
   readonly name: string
   readonly path: string
   readonly text: string
-  /** A part of the text that the files of releases up to 0.8.0 lack. */
+  /** A part of the text that outdated service files lack. */
   readonly newestSetting: string
   /** The folder for the service's own copy of Node and quorate, if it needs one. */
   readonly copies: string

@@ -52,7 +52,6 @@ import { textAt } from "./documents.ts"
 import { readProgramFile } from "./files.ts"
 import { type Move, MoveRecords, recordName } from "./records.ts"
 
-/** 0.3.0 uses the same lock file. */
 const LOCK = `${MOVING_LOGIN_FILE}.lock`
 /**
  * How long to wait for the server's response to the first refresh of a login that came from a file,
@@ -331,7 +330,7 @@ export async function whileNoneMoves<T>(
   }
 }
 
-/** The record of 0.3.0 gets another name when it is written again. */
+/** A clear-text record gets another name when it is written again. */
 const nameAfter = (name: string, move: Move): string =>
   name === MOVING_LOGIN_FILE ? recordName(move.file) : name
 

@@ -30,7 +30,7 @@ export interface LocalFallbackView {
   readonly pair: TokenPair
   readonly policy: ReplayPolicy | null
   readonly fallback: Fallback
-  readonly hasStandby: boolean
+  readonly isEagerOff: boolean
   /** The user insists on a refresh, or the API rejected the access token. */
   readonly force: boolean
 }
@@ -230,12 +230,12 @@ export class LocalFallbackRefresh {
    * When this member may use the local fallback, on the monotonic clock. Infinity if it never may.
    */
   #spendAtMs(view: LocalFallbackView, at: ClockReadings): number {
-    const { force, hasStandby, pair } = view
+    const { force, isEagerOff, pair } = view
     if (this.#refused.has(pair.lineage)) return Infinity
     const policy = view.policy?.type ?? null
     const isFutile = this.#inDoubt.has(pair.lineage) && policy !== "multi-use"
     const isAutomatic =
-      refreshesLocally({ fallback: view.fallback, hasStandby, policy }) && !isFutile
+      refreshesLocally({ fallback: view.fallback, isEagerOff, policy }) && !isFutile
     if (!isAutomatic && !this.#isAllowedOnce) return Infinity
     const margin = Math.min(SEND_BEFORE_END_MS, pair.lifetimeMs / 10)
     // Without the lock, the request may be a reuse. A disputed time doesn't bring that risk forward.

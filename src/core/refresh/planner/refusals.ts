@@ -61,10 +61,7 @@ interface RefusalReport extends Failure {
   readonly delayMs: number
 }
 
-/**
- * Returns the cause and the backoff to report for a rejection. Programs before 0.4.0 only
- * understand the backoff.
- */
+/** Returns the cause and the backoff to report for a rejection. */
 export function refusalReport(
   state: Pick<ClusterState, "failureDetails" | "failures" | "pair">,
   answer: RefreshRejection,

@@ -3,7 +3,7 @@
  * even while the members run different releases. So an entry that older releases can't read is only
  * written at a higher level. The log is raised to that level once all members can read it.
  *
- * - 1: the log of 0.1.0.
+ * - 1: the level at which every log begins.
  * - 2: each line of the audit log also covers the members, their keys and the server, so that the
  *   signature of a later line vouches for them (`audit-log.ts`). Entries contain the level at which
  *   they were signed.
@@ -14,9 +14,6 @@ import type { ClusterState, EntryOf, IgnoredEntryReason } from "../types.ts"
 
 /** The highest level that this program can read. */
 export const LEVEL_MAX = 2
-
-/** The oldest release that can read each level, beginning with level 1. */
-export const OLDEST_RELEASE_BY_LEVEL: readonly string[] = ["0.1.0", "0.2.0"]
 
 export function levelOf({ level = 1 }: Pick<ClusterState, "level">): number {
   return level
@@ -33,7 +30,7 @@ export function applyLevel(
   announced: number | null,
 ): ClusterState | IgnoredEntryReason {
   const current = levelOf(state)
-  // 0.1.0 can't read this entry. So at level 1 the entry has no effect unless it raises the level.
+  // Level 1 has no such entry. So at that level the entry has no effect unless it raises the level.
   const isRight = level === current + 1 || (level === current && current > 1)
   return isRight && announced === level ? { ...state, level } : "not-allowed"
 }

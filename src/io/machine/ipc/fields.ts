@@ -97,7 +97,7 @@ const parameter: Check<readonly [string, string]> = (value, where) => {
   throw new FrameError("invalid", where)
 }
 
-/** The API that a token is for. The frames of 0.1.0 name none. */
+/** The API that a token is for. */
 export const tokenTargetCheck: Check<TokenTarget> = shape({
   resource: maybe(longText),
   audience: maybe(longText),

@@ -10,7 +10,7 @@ import { hash, createHmac, timingSafeEqual } from "node:crypto"
 
 /** People, programs and scanners for leaked secrets recognize a placeholder by this beginning. */
 export const PREFIX = "quorate-refresh-"
-/** See `../compat/shared-key-placeholders.ts`. */
+/** See `./shared-key-placeholders.ts`. */
 export const MADE_WITH_KEY: RegExp = /^quorate-refresh-([0-9a-f]{16})([\w-]{43})$/
 
 /** True for placeholders of all releases. */
@@ -23,7 +23,7 @@ export function placeholderFromSecret(secret: string | Uint8Array): string {
   return `${PREFIX}${deriveKeyForPurpose(digestOf(secret), "refresh token")}`
 }
 
-/** Returns a name that doesn't reveal the placeholder. 0.4.0 uses the same name for its own. */
+/** Returns a name that doesn't reveal the placeholder. A shared-key placeholder contains it. */
 export function placeholderId(placeholder: string): string {
   return MADE_WITH_KEY.exec(placeholder)?.[1] ?? placeholderDigest(placeholder)
 }

@@ -1,6 +1,6 @@
 /**
  * Keys in files. The folder of the user's gateway has the one with which the gateway proves itself.
- * Profiles may have the ones with which 0.4.0 made placeholders.
+ * Profiles may have the keys of shared-key placeholders.
  */
 
 import { hash, randomBytes } from "node:crypto"

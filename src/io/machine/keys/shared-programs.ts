@@ -3,11 +3,11 @@
  * synchronized between devices, so the gateway of each device has to accept its placeholder.
  *
  * The devices tell each other the digests of the placeholders, encrypted together with the access
- * token. Releases up to 0.4.0 leave them out when they refresh, so each device keeps what it has
- * learned and puts it back. A device's digests are forgotten when it is removed.
+ * token. A stored pair may lack them, so each device keeps what it has learned and puts it back. A
+ * device's digests are forgotten when it is removed.
  *
  * Any device may revoke any program. It adds the placeholder's ID to its own list, behind a mark
- * that no digest has. 0.5.0 passes such an entry on like a digest that never matches.
+ * that no digest has.
  */
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
@@ -17,7 +17,7 @@ import { isDeepStrictEqual } from "node:util"
 import { tryOrNull } from "../../../core/base/errors.ts"
 import type { PlaceholdersByDevice, SharedPrograms } from "../../../core/ports/shared-programs.ts"
 import { writeDurably } from "../../files/change-file.ts"
-import { allPlaceholdersForSecret, isMadeWithLegacyKey } from "../compat/shared-key-placeholders.ts"
+import { allPlaceholdersForSecret, isMadeWithSharedKey } from "./shared-key-placeholders.ts"
 import { readKeyFile } from "./key-file.ts"
 import { placeholderDigest, placeholderId } from "./placeholders.ts"
 import { KEY_CHARACTERS, readProgramKeys } from "./program-keys.ts"
@@ -64,7 +64,7 @@ export function remotePlaceholderMatcher(clients: string): (placeholder: string)
   const { oldKeys, programs, self } = knownIn(clients)
   const { [self]: _, ...others } = programs
   const digests = new Set(Object.values(others).flat())
-  return (text) => digests.has(placeholderDigest(text)) || isMadeWithLegacyKey(oldKeys, text)
+  return (text) => digests.has(placeholderDigest(text)) || isMadeWithSharedKey(oldKeys, text)
 }
 
 /** Returns the IDs of the placeholders that this device knows to be revoked on all devices. */
@@ -76,7 +76,7 @@ export function sharedRevocations(clients: string): ReadonlySet<string> {
 export function isRemotePlaceholderId(clients: string, id: string): boolean {
   const { oldKeys, programs, self } = knownIn(clients)
   const { [self]: _, ...others } = programs
-  // No list names the IDs of the placeholders that 0.4.0 made.
+  // No list names the IDs of shared-key placeholders.
   const isOld = oldKeys.length > 0 && /^[0-9a-f]{16}$/.test(id)
   return isOld || Object.values(others).flat().includes(id)
 }
@@ -144,7 +144,7 @@ function ownEntries(clients: string): readonly string[] {
 
 function ownDigests(clients: string): readonly string[] {
   const placeholders = ownPrograms(clients).map((one) => one.placeholders.map(placeholderDigest))
-  // Each program's current placeholder comes first, so that those of 0.4.0 can't displace it.
+  // Each program's current placeholder comes first, so that shared-key ones can't displace it.
   const current = placeholders.flatMap((digests) => digests.slice(0, 1))
   return [...current, ...placeholders.flatMap((digests) => digests.slice(1))].slice(0, ENTRIES_MAX)
 }
@@ -159,7 +159,7 @@ export function sharedPrograms(clients: string, self: string): SharedPrograms {
       // The others only forget the last program if the list says that there is none.
       const isNews = own.length > 0 || told !== undefined
       const all = Object.entries({ ...(isNews && { [self]: own }), ...others })
-      // 0.5.0 rejects another device's program only if its digest has left that device's list.
+      // A revoked program's digest also leaves its device's list.
       const gone = new Set([...revoked, ...announcedRevocations(clients)])
       return Object.fromEntries(
         all

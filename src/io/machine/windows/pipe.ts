@@ -6,9 +6,7 @@
  * ends, another user could make a pipe with that name, and would get the next login. So a primary
  * process proves that it knows a secret which only this user can read, before its IPC clients send
  * or believe anything. IPC clients prove nothing, because Windows lets nobody else write to a pipe
- * that was made without its own access list (Microsoft, "CreateNamedPipe"). So a primary process
- * also serves IPC clients of 0.1.0, which know no secret. But a primary process of 0.1.0 can't
- * prove anything, so newer IPC clients don't use it.
+ * that was made without its own access list (Microsoft, "CreateNamedPipe").
  *
  * One risk remains. Node lets the pipe's owner act as the user of an IPC client that connects (no
  * `SECURITY_SQOS_PRESENT`), if Windows allows the owner to impersonate others. Only services and

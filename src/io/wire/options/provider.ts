@@ -70,8 +70,7 @@ export interface ProviderOptions {
   readonly replayPolicy?: ReplayPolicyText | undefined
   /**
    * How requests to the token endpoint are encoded. With `json`, the other endpoints get a form
-   * first, and JSON if they reject it. quorate 0.9.0 and older can't refresh a login that was made
-   * with `json` or with `headers`.
+   * first, and JSON if they reject it.
    *
    * @defaultValue what the login was made with, otherwise `form` (RFC 6749 §3.2)
    */
@@ -85,8 +84,8 @@ export interface ProviderOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined
   /**
    * The server and client that earlier versions of the application used, or a list of all of them.
-   * The profile then opens with its devices, and asks for one new login. Devices without the
-   * update, and quorate 0.9.0 and older, can't refresh that login. Not for fleets.
+   * The profile then opens with its devices, and asks for one new login. Devices without the update
+   * can't refresh that login. Not for fleets.
    */
   readonly replaces?: ReplacedProvider | readonly ReplacedProvider[] | undefined
 }

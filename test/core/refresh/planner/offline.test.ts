@@ -16,7 +16,7 @@ const STRICT: LocalFallbackView = {
   pair: PAIR,
   policy: { type: "strict" },
   fallback: "proof",
-  hasStandby: false,
+  isEagerOff: false,
   force: false,
 }
 const MULTI: LocalFallbackView = { ...STRICT, policy: { type: "multi-use" } }

@@ -44,7 +44,6 @@ export function addBasicCommands(program: Command, context: () => Context): void
     .action(lazyCommandAction(context, () => import("./status.ts"), "status"))
   program
     .command("devices")
-    .alias("members")
     .description("List the devices that share the login, and this device's gateway clients.")
     .addHelpText("after", "\nExample:\n  quorate devices")
     .action(lazyCommandAction(context, () => import("./devices.ts"), "devices"))

@@ -53,10 +53,7 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .command("witness")
     .argument("<url>", "a private git repository, or s3://BUCKET/KEY; - reads it from stdin")
     .description("Let a git repository or a bucket vote, so that each device works alone.")
-    .option(
-      "--vote",
-      "let this device vote although two others do; locks out versions before 0.10.0",
-    )
+    .option("--vote", "let this device vote although two others do")
     .addHelpText("after", WITNESS_EXAMPLE)
     .action(lazyCommandAction(context, () => import("./witness.ts"), "witness"))
 }

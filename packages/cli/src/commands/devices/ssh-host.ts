@@ -52,17 +52,6 @@ const OTHER_PROGRAM = "specify an executable for that system: --program FILE"
 /** `ssh` ends with this code when it can't connect. It has printed why. */
 const NO_CONNECTION = 255
 
-/**
- * Returns the command that sets up the storage whose URL is on its stdin. 0.9.0 and older take the
- * URL only as an argument, which other users can read. So they get none that has credentials.
- */
-export function witnessCommand(witness: string, url: string): string {
-  const fromStdin = `exec ${witness} -`
-  if (/^https?:\/\/[^/]*@|^\w+:\/\/[^/]*:[^/]*@/i.test(url)) return fromStdin
-  const asArgument = `read -r url; exec ${witness} -- "$url"`
-  return `case $(quorate help witness < /dev/null) in *stdin*) ${fromStdin};; esac; ${asArgument}`
-}
-
 /** `up` can't fill the login of an MCP server. It would fill the machine's default login. */
 function refuseMcpLogin(profile: string): void {
   const login = remoteLogins().find((one) => one.profile === profile)
@@ -144,11 +133,11 @@ export class SshHost {
   async setUpWitness(url: string, vote: boolean = false): Promise<void> {
     const { output } = this.#context
     output.note(`setting up the storage witness on ${this.name}`)
-    const command = PATH + witnessCommand(`${this.#quorate()} witness${vote ? " --vote" : ""}`, url)
+    const command = `${PATH}exec ${this.#quorate()} witness${vote ? " --vote" : ""} -`
     if (await this.#runAndShow(command, url)) return output.note("both devices have the URL now")
     throw cliUsageError(
       `${this.name} can't use the storage witness yet`,
-      "correct what quorate has printed above, or update it if it is 0.9.0 or older. Then run `quorate witness -` there, and enter the URL",
+      "correct what quorate has printed above. Then run `quorate witness -` there, and enter the URL",
     )
   }
 

@@ -10,8 +10,6 @@ import type { Output } from "../../terminal/output.ts"
 export type Shell = "bash" | "zsh" | "fish"
 
 interface Entry extends Option {
-  /** The name, and older ones. Those aren't offered, but what follows them is completed. */
-  readonly names: readonly string[]
   /**
    * What may follow the name: the command's own commands, such as `install`, the values of its
    * argument, and options.
@@ -36,7 +34,6 @@ function completionScript(shell: Shell, program: Command): string {
   const commands = help.visibleCommands(program)
   const entries = commands.map((command): Entry => ({
     ...described(command),
-    names: [command.name(), ...command.aliases()],
     next: [
       ...(command.name() === "help" ? commands.map(described) : wordsAfter(command)),
       ...optionsOf(command),
@@ -79,9 +76,7 @@ function optionsOf(command: Command): readonly Option[] {
 const words = (options: readonly Option[]): string => options.map(({ name }) => name).join(" ")
 
 function bash(entries: readonly Entry[], global: readonly Option[]): string {
-  const cases = entries.map(
-    ({ names, next }) => `    ${names.join("|")}) offer="${words(next)}" ;;`,
-  )
+  const cases = entries.map(({ name, next }) => `    ${name}) offer="${words(next)}" ;;`)
   return `_quorate() {
   local word offer="${words(entries)} ${words(global)}"
   for word in "\${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
@@ -98,9 +93,7 @@ complete -o default -F _quorate quorate
 function zsh(entries: readonly Entry[], global: readonly Option[]): string {
   const list = (items: readonly Option[]): string =>
     items.map(({ about, name }) => `      ${quotedWord(`${name}:${about}`)}`).join("\n")
-  const cases = entries.map(
-    ({ names, next }) => `    ${names.join("|")}) offer=(\n${list(next)}\n    ) ;;`,
-  )
+  const cases = entries.map(({ name, next }) => `    ${name}) offer=(\n${list(next)}\n    ) ;;`)
   return `#compdef quorate
 _quorate() {
   local word
@@ -125,8 +118,8 @@ function fish(entries: readonly Entry[], global: readonly Option[]): string {
   }
   return [
     ...[...entries, ...global].map((one) => line("__fish_use_subcommand", one)),
-    ...entries.flatMap(({ names, next }) =>
-      next.map((one) => line(`__fish_seen_subcommand_from ${names.join(" ")}`, one)),
+    ...entries.flatMap(({ name, next }) =>
+      next.map((one) => line(`__fish_seen_subcommand_from ${name}`, one)),
     ),
     "",
   ].join("\n")

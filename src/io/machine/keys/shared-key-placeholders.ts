@@ -2,14 +2,12 @@
  * Placeholders that were made with a key that all devices had, so that a removed device could go on
  * making them. None are made any more, but programs still have them, and they are accepted like any
  * other.
- *
- * Last release that needs this: 0.4.0.
  */
 
 import { createHmac } from "node:crypto"
-import { isSameText, MADE_WITH_KEY, placeholderFromSecret, PREFIX } from "../keys/placeholders.ts"
+import { isSameText, MADE_WITH_KEY, placeholderFromSecret, PREFIX } from "./placeholders.ts"
 
-/** Returns all placeholders that this client's program may have. @param oldKeys of 0.4.0 */
+/** Returns all placeholders that this client's program may have. */
 export function allPlaceholdersForSecret(
   secret: string | Uint8Array,
   oldKeys: readonly string[],
@@ -21,8 +19,8 @@ export function allPlaceholdersForSecret(
   ]
 }
 
-/** True if the placeholder was made with one of the keys that 0.4.0 shared. */
-export function isMadeWithLegacyKey(oldKeys: readonly string[], placeholder: string): boolean {
+/** True if the placeholder was made with one of the shared keys. */
+export function isMadeWithSharedKey(oldKeys: readonly string[], placeholder: string): boolean {
   const [, id = "", proof = ""] = MADE_WITH_KEY.exec(placeholder) ?? []
   // Try every key, so that the time doesn't reveal which one fits.
   return oldKeys.map((key) => isSameText(proofWith(key, id), proof)).includes(true)
