@@ -147,6 +147,27 @@ test("a holder that has lost power unnoticed is named too", async () => {
   expect(await waitInVain(outage)).toContain(`Open ${holder.name}.`)
 })
 
+test.for([1, 2, 3, 4, 5])(
+  "waiting members ask a holder that returns with two pairs, and don't send the first: seed %i",
+  async (seed) => {
+    const outage = await Outage.before(FIVE, { seed })
+    const { holder, home, others, peer } = outage
+    await outage.fetchAlone("lock")
+    await home.runFor(EXPIRED_MS)
+    await outage.takeOver(holder)
+    await outage.showToPeer()
+    await outage.shutDown(holder)
+    await home.runFor(EXPIRED_MS)
+
+    await outage.start(...others, holder)
+    for (const { application } of [peer, ...others])
+      application.session.getToken({ timeoutMs: 10 * MINUTE_MS }).catch(() => {})
+    await home.runFor(11 * MINUTE_MS)
+
+    expect(home.world.server.isRevoked(home.family)).toBe(false)
+  },
+)
+
 // These record the limits that docs/internals/invariants.md names. None of the outcomes is wanted.
 describe("the login is lost", () => {
   const isRevoked = ({ home }: Outage): boolean => home.world.server.isRevoked(home.family)
@@ -166,30 +187,6 @@ describe("the login is lost", () => {
       expect(isRevoked(outage)).toBe(true)
     },
   )
-
-  test("if a member takes the lock between the commits of a returning holder's two pairs", async () => {
-    const outcomes: boolean[] = []
-    // The order of a few messages decides the race.
-    for (const seed of [1, 2, 3, 4, 5]) {
-      const outage = await Outage.before(FIVE, { seed })
-      const { holder, home, others, peer } = outage
-      await outage.fetchAlone("lock")
-      await home.runFor(EXPIRED_MS)
-      await outage.takeOver(holder)
-      await outage.showToPeer()
-      await outage.shutDown(holder)
-      await home.runFor(EXPIRED_MS)
-
-      for (const invariant of [2, 5] as const) home.waive(invariant, "the race reuses a token")
-      await outage.start(...others, holder)
-      for (const { application } of [peer, ...others])
-        application.session.getToken({ timeoutMs: 10 * MINUTE_MS }).catch(() => {})
-      await home.runFor(11 * MINUTE_MS)
-
-      outcomes.push(isRevoked(outage))
-    }
-    expect(outcomes).toContain(true)
-  })
 
   test("without an override, if a follower has only the pair that a second response replaced", async () => {
     const policy = { type: "grace", windowSeconds: 60, answers: "new" } as const
