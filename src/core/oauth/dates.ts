@@ -51,6 +51,8 @@ type Span = readonly [from: number, to: number]
 export interface DateText {
   /** The date and time as written, read as UTC, in epoch ms. Fractions of a second are dropped. */
   readonly wallMs: number
+  /** The same, read in this machine's time zone. */
+  readonly localMs: number
   /** The offset of its time zone. Null if it has none. */
   readonly offsetMs: number | null
   /** True if it is in the form of a country, with the year last. */
@@ -86,12 +88,13 @@ function dateAt(text: string, spans: DateText["spans"], isRegional: boolean): Da
   const hour = half === "" ? part("hour") : (Number(part("hour")) % 12) + (half === "P" ? 12 : 0)
   const two = (value: string | number): string => String(value).padStart(2, "0")
   const day = `${part("year")}-${two(part("month"))}-${two(part("day"))}`
-  const wallMs = Date.parse(`${day}T${two(hour)}:${two(part("minute"))}:${two(part("second"))}Z`)
+  const time = `${day}T${two(hour)}:${two(part("minute"))}:${two(part("second"))}`
+  const [wallMs, localMs] = [Date.parse(`${time}Z`), Date.parse(time)]
   if (Number.isNaN(wallMs)) return null
   const [, sign = "", hours = 0, minutes = 0] = /^([+-])(\d\d):?(\d\d)?/.exec(part("zone")) ?? []
   const offsetMs = (sign === "-" ? -60_000 : 60_000) * (Number(hours) * 60 + Number(minutes))
   const hasZone = part("zone") !== "" || text.includes(" UTC")
-  return { wallMs, offsetMs: hasZone ? offsetMs : null, isRegional, spans }
+  return { wallMs, localMs, offsetMs: hasZone ? offsetMs : null, isRegional, spans }
 }
 
 export interface ParsedDate {

@@ -40,28 +40,34 @@ interface TokenImport {
  * If there is no access token, the login starts with one that has already expired. The messages
  * never quote a value, because it may be a token.
  */
-export function parseTokenImport(text: string, savedAtMs?: number): Parsed<TokenImport> {
+export function parseTokenImport(
+  text: string,
+  savedAtMs?: number,
+  nowMs?: number,
+): Parsed<TokenImport> {
   const parsed = objectIn(text)
-  return parsed.ok ? readTokenImport(parsed.value, false, savedAtMs) : parsed
+  return parsed.ok ? readTokenImport(parsed.value, false, savedAtMs, nowMs) : parsed
 }
 
 /**
  * @param isFresh true if the response has just come from the server. Then `expires_in` counts from
  *   now, whatever this machine's clock says.
  * @param savedAtMs the latest time at which the tokens may have been issued, epoch ms.
+ * @param nowMs shows whether the clock was fast at that time.
  */
 export function readTokenImport(
   given: JsonObject,
   isFresh = false,
   savedAtMs: number = Infinity,
+  nowMs?: number,
 ): Parsed<TokenImport> {
   const plain = withoutSpaces(given)
   const { names, response: saved } = pathTo(plain) ?? { names: [], response: plain }
   const response = isFresh ? saved : withStandardNames(saved)
   if (!names.every((name) => WRAPPERS.has(name))) return refuseOtherTool(names)
   const read = isFresh
-    ? { ...readTokens(saved), endsAtMs: null, lacksZone: false }
-    : readSavedTokens(saved, { savedAtMs, canRefresh: true })
+    ? { ...readTokens(saved), endsAtMs: null, lacksZone: false, localTimes: {} }
+    : readSavedTokens(saved, { savedAtMs, nowMs, reader: "import" })
   const problem = problemOfImport(response, read, isFresh)
   const { refreshToken } = read.tokens
   if (problem !== null || refreshToken === null) return { ok: false, problem: problem ?? MISSING }

@@ -33,7 +33,7 @@ const ACCESS_NAMES = ["accesstoken", "token", "oauthaccesstoken", "oauthtoken", 
 /** Words that follow the name of a time, as in `expires_at_utc`. */
 const SUFFIX = "(?:at|on|date|time|stamp|ts|utc|iso|ms|millis|epoch|unix|seconds){0,3}"
 const OTHER_EXPIRY = new RegExp(
-  `^(?:access)?(?:token)?(?:expir(?:y|es?|ed|ation)|valid(?:until|to)|notafter)${SUFFIX}$`,
+  `^(?:access)?(?:token)?(?:exp(?:ir(?:y|es?|ed|ation))?|valid(?:until|to)|notafter)${SUFFIX}$`,
 )
 const OBTAINED =
   "issued?|obtain(?:ed|ment)|acquired|fetched|retrieved|received|requested|granted|generated|saved|refreshed|renewed"

@@ -268,12 +268,16 @@ test("`login --import=~/FILE` finds the file in the home directory, because shel
   expect(await one.run("login", "--import=~/tokens.json")).toMatchObject({ code: 0 })
 })
 
-test("`login --import` counts a lifetime from when the file was written", async () => {
+test.each([
+  ["a lifetime from last month", -30, {}],
+  ["a lifetime from a fast clock", 1, {}],
+  ["an expiry from a fast clock", 1, { expires_at: 4e9 }],
+])("`login --import` takes a file with %s for expired", async (_, days, more) => {
   const one = await lab()
   await one.setUp()
-  const file = one.file("tokens.json", JSON.stringify(await one.server.mint()))
-  const lastMonth = new Date(Date.now() - 30 * 86_400_000)
-  utimesSync(file, lastMonth, lastMonth)
+  const file = one.file("tokens.json", JSON.stringify({ ...(await one.server.mint()), ...more }))
+  const written = new Date(Date.now() + days * 86_400_000)
+  utimesSync(file, written, written)
 
   const { stdout } = await one.run("login", "--import", file)
 

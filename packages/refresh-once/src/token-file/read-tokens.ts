@@ -28,7 +28,7 @@ export async function readSettledTokenFile(
   for (let waitedMs = 0; waitedMs <= SETTLED_MS; waitedMs += FILE_POLL_INTERVAL_MS) {
     const file = readToolFile(path)
     if (file === null) return null
-    const tokens = readFileTokens(file.text, file.modifiedAtMs, fields)
+    const tokens = readFileTokens(file.text, file.modifiedAtMs, fields, Date.now())
     if (tokens !== null) return { ...tokens, ...file }
     await pause(FILE_POLL_INTERVAL_MS)
   }

@@ -23,7 +23,7 @@ const localOffsetMs = (atMs: number): number => -new Date(atMs).getTimezoneOffse
 export function resolveLocalTime(value: unknown, form: TimeForm, nearMs: number): unknown {
   const date = typeof value === "string" ? matchDate(value.trim(), nearMs) : null
   if (date === null || !isLocal(date, form)) return value
-  return Math.max(0, date.wallMs - localOffsetMs(date.wallMs - localOffsetMs(date.wallMs)))
+  return Math.max(0, date.localMs)
 }
 
 /** Returns `atMs` in the same form as `old`. `nearMs` is as for {@link resolveLocalTime}. */

@@ -3,7 +3,15 @@
  * at the same time, and older versions of the tool don't know the lock.
  */
 
-import { accessSync, closeSync, constants, fstatSync, openSync, statSync } from "node:fs"
+import {
+  accessSync,
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  statSync,
+  utimesSync,
+} from "node:fs"
 import { dirname } from "node:path"
 
 import {
@@ -12,6 +20,7 @@ import {
   QuorateError,
   quote,
 } from "../../../../src/core/base/errors.ts"
+import { CLOCK_TOLERANCE_MS } from "../../../../src/core/oauth/saved-expiry.ts"
 import { readWithin } from "../../../../src/io/files/read-within.ts"
 import { type DecodedFile, decodeFile } from "../../../../src/io/files/text-encoding.ts"
 
@@ -43,6 +52,18 @@ export function readToolFile(path: string): ToolFile | null {
   }
   const hint = "specify the file in which the tool stores its tokens"
   throw unreadableFileError(path, `it is larger than ${MEGABYTES_MAX} MB`, hint)
+}
+
+/**
+ * Gives a file that was just written this machine's time, if its file server has another. A token
+ * is judged by its file's time, so each call would otherwise refresh it.
+ */
+export function dateByOwnClock(path: string): void {
+  const now = new Date()
+  tryOrNull(() => {
+    if (Math.abs(statSync(path).mtimeMs - now.getTime()) > CLOCK_TOLERANCE_MS)
+      utimesSync(path, now, now)
+  })
 }
 
 /** The error for a file whose content can't be understood. It may still hold a login. */

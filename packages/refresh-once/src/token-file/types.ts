@@ -23,8 +23,7 @@ export interface TokenFields {
    */
   readonly expiresAt?: string | undefined
   /**
-   * The format of times. With `local`, an ISO date without a time zone is local time instead of
-   * UTC.
+   * The format of times. With `local`, an ISO date without a time zone is always local time.
    *
    * @defaultValue the format that the file already uses, otherwise `seconds`
    */

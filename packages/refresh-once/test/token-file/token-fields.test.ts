@@ -90,6 +90,12 @@ test("a file with names of its own is read and written by its mapping", () => {
   expect(readFileTokens(after, 0, fields)).toMatchObject({ endsAtMs: ISSUED + 600_000 })
 })
 
+test("a response from the journal gets no longer lifetime than its JWT has", () => {
+  const accessToken = `e30.${Buffer.from('{"iat":0,"exp":60}').toString("base64url")}.sig`
+
+  expect(withNewTokens("{}", {}, { ...NEW, accessToken })).toContain(`:${ISSUED / 1_000 + 60}`)
+})
+
 test("a server that keeps its refresh token leaves the one in the file", () => {
   const text = '{"access_token":"at","refresh_token":"rt","expires_at":1}'
 

@@ -29,7 +29,7 @@ export function readBorrowedToken(value: unknown, savedAtMs: number): BorrowedTo
   if (!isJsonObject(value)) return null
   const { endsAtMs, hasAccessToken, lifetime, tokens } = readSavedTokens(value, {
     savedAtMs,
-    canRefresh: false,
+    reader: "follow",
   })
   if (!hasAccessToken) return null
   const { accessToken, tokenType } = tokens
