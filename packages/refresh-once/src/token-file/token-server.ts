@@ -24,6 +24,7 @@ interface Endpoint {
 }
 
 const METADATA_MS = 10_000
+const OR_ENDPOINT = ", or give `tokenEndpoint`"
 
 /**
  * Builds the request that refreshes the login.
@@ -94,7 +95,7 @@ async function readMetadata(issuer: string, options: RefreshFileOptions): Promis
     const { fetch } = transportFor(url, options)
     const signal = AbortSignal.timeout(METADATA_MS)
     const answer = await sendRequest({ method: "GET", url, headers, body: null }, fetch, { signal })
-    if (answer.status === 0) throw serverUnreachable(answer.error?.code ?? "UNKNOWN")
+    if (answer.status === 0) throw serverUnreachable(answer.error?.code ?? "UNKNOWN", OR_ENDPOINT)
     statuses.push(causeOfStatus(answer.status))
     const metadata = parseJson(answer.body)
     if (cause === "no_metadata" && [401, 403].includes(answer.status)) cause = "metadata_refused"
@@ -106,10 +107,10 @@ async function readMetadata(issuer: string, options: RefreshFileOptions): Promis
 }
 
 /** Makes the error for a request that has not reached the server. */
-export function serverUnreachable(cause: string): QuorateError {
+export function serverUnreachable(cause: string, otherWay = ""): QuorateError {
   const message = `the server cannot be reached (${cause})`
   return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
-    hint: "check the network, then try again; the login is kept",
+    hint: `check the network, then try again${otherWay}; the login is kept`,
     statusCause: cause,
   })
 }
@@ -122,7 +123,7 @@ function noEndpoint(issuer: string, cause: string, outage?: string): QuorateErro
     : `the metadata of ${name} cannot be used (${cause})`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
     hint: outage
-      ? "try again later; the login is kept"
+      ? `try again later${OR_ENDPOINT}; the login is kept`
       : "check `issuer` and `headers`, or give `tokenEndpoint`",
     statusCause: cause,
   })

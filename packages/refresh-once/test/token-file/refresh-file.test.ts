@@ -398,7 +398,32 @@ test("a 502 instead of the metadata isn't blamed on the issuer", async () => {
   await expect(refreshFile(file, { ...options, issuer })).rejects.toMatchObject({
     code: "DISCOVERY_FAILED",
     message: `"${issuer}" is not available at the moment (http_502)`,
-    hint: "try again later; the login is kept",
+    hint: "try again later, or give `tokenEndpoint`; the login is kept",
     statusCause: "no_metadata",
   })
+})
+
+test("the hint names `tokenEndpoint` if the metadata's server can't be reached", async () => {
+  const { as, file, logIn, options } = await tool()
+  await logIn()
+  await as.setOffline(true)
+
+  await expect(refreshFile(file, options)).rejects.toMatchObject({
+    hint: expect.stringContaining("`tokenEndpoint`"),
+  })
+})
+
+test.each([
+  [500, '{"error":"server_error"}', "the server reported an error (server_error)"],
+  [503, '{"error":"server_error"}', "the server reported an error (server_error)"],
+  [502, "Bad Gateway", "the server reported an error (http_502)"],
+  [200, "{}", "the server's response has no usable tokens (no_token)"],
+])("a %i with %s isn't reported as a lost response", async (status, body, message) => {
+  const { file, logIn } = await tool()
+  await logIn({ expires_at: 4_000_000_000 })
+  const fetch = async (): Promise<Response> => new Response(body, { status })
+  const options = { ...TOKEN_ENDPOINT, clientId: "my-tool", fetch, force: true }
+
+  await expect(refreshFile(file, options)).rejects.toThrow(message)
+  await expect(refreshFile(file, options)).rejects.toThrow("it is unknown whether")
 })
