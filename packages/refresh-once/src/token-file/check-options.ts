@@ -4,6 +4,7 @@
  */
 
 import { type QuorateError, usageError } from "../../../../src/core/base/errors.ts"
+import { isLoopback } from "../../../../src/core/oauth/loopback.ts"
 import type { RefreshFileOptions } from "./types.ts"
 
 /** @throws QuorateError `INVALID_OPTIONS`, which names the option and never its value. */
@@ -19,6 +20,20 @@ export function checkOptions(path: unknown, options: RefreshFileOptions): void {
     if (!/^https?:\/\/./.test(url ?? "")) throw wrongOption(`${name} must be an https: URL`)
   if (fields?.at !== undefined && !fields.at.startsWith("/"))
     throw wrongOption("fields.at must be a JSON Pointer such as /profiles/default")
+}
+
+/** Returns the error for a refresh that would cross a network without TLS (RFC 6749 §3.2). */
+export function plainHttpError({
+  allowHttp,
+  tokenEndpoint = "",
+}: RefreshFileOptions): QuorateError | null {
+  const url = URL.parse(tokenEndpoint)
+  if (url?.protocol !== "http:" || isLoopback(url.hostname) || allowHttp === true) return null
+  return usageError(
+    "INVALID_OPTIONS",
+    "the token endpoint has no TLS, so no refresh token is sent to it",
+    "use an https: URL, or accept the risk with `allowHttp: true`; the login is kept",
+  )
 }
 
 function wrongOption(problem: string): QuorateError {

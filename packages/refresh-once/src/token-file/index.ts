@@ -20,7 +20,7 @@ import { newestToken } from "../folder/storage.ts"
 import { untilAborted } from "../shared/until-aborted.ts"
 import { limitWait } from "../wait-limit.ts"
 import { warnOnce } from "../warn.ts"
-import { checkOptions } from "./check-options.ts"
+import { checkOptions, plainHttpError } from "./check-options.ts"
 import { journalPath } from "./journal.ts"
 import { noLoginInFileError, readSettledTokenFile } from "./read-tokens.ts"
 import { refreshLocked } from "./refresh.ts"
@@ -60,7 +60,12 @@ export async function refreshFile<T extends object = TokenObject>(
     if (before.problem !== null)
       warnOnce(`${quote(file, 256)}: ${before.problem}`, "REFRESH_FILE_UNCLEAR_FIELD")
     const margin = isRefreshFutile(file, before, options.minTtlMs) ? 0 : minTtlMs
-    if (isGoodEnough(before, { ...need, minTtlMs: margin, known: null })) return before.object as T
+    if (isGoodEnough(before, { ...need, minTtlMs: margin, known: null })) {
+      // A developer must learn of this before a user's token expires.
+      const insecure = plainHttpError(options)
+      if (insecure !== null) warnOnce(insecure.message, "REFRESH_ONCE_NO_TLS")
+      return before.object as T
+    }
     if (before.refreshToken === null)
       return validTokensOrThrow<T>(before, need, noLoginInFileError(file))
   } else if (!tryOrNull(() => statSync(journalPath(file)).size)) throw noLoginInFileError(file)

@@ -15,6 +15,7 @@ import { isSameIssuer } from "../../../../src/io/oauth/issuer.ts"
 import { documentAddresses } from "../../../../src/io/oauth/metadata-document.ts"
 import { sendRequest } from "../shared/exchange.ts"
 import type { HttpRequest } from "../shared/types.ts"
+import { plainHttpError } from "./check-options.ts"
 import { transportFor } from "./transport.ts"
 import type { RefreshFileOptions } from "./types.ts"
 
@@ -30,13 +31,15 @@ const OR_ENDPOINT = ", or give `tokenEndpoint`"
  * Builds the request that refreshes the login.
  *
  * @throws QuorateError `DISCOVERY_FAILED` if the server's metadata cannot be used, and
- *   `NO_VALID_TOKEN` if the server cannot be reached.
+ *   `NO_VALID_TOKEN` if the server cannot be reached; `INVALID_OPTIONS` without TLS.
  */
 export async function refreshRequest(
   server: RefreshFileOptions,
   refreshToken: string,
 ): Promise<HttpRequest> {
   const { clientId, clientSecret = "", refreshParameters = {} } = server
+  const insecure = plainHttpError(server)
+  if (insecure !== null) throw insecure
   const { authentication, url } = await findEndpoint(server)
   const isBasic = authentication === "client_secret_basic"
   const body = new URLSearchParams({

@@ -62,6 +62,13 @@ export interface TokenServer {
 
 export interface RefreshFileOptions extends TokenServer {
   /**
+   * Allows a `tokenEndpoint` with `http:` on another machine. Anyone on the network can then read
+   * the tokens.
+   *
+   * @defaultValue false
+   */
+  readonly allowHttp?: boolean | undefined
+  /**
    * The minimum remaining lifetime of the token, in ms. A token with less is refreshed, unless it
    * has just been refreshed and a new one would not last that long either.
    *

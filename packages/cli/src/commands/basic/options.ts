@@ -80,6 +80,7 @@ function addForPrograms(program: Command, context: () => Context): void {
     .requiredOption("--client-id <id>", "the tool's client ID")
     .option("--issuer <url>", "the authorization server")
     .option("--token-endpoint <url>", "its token endpoint, if it has no metadata")
+    .option("--allow-http", "allow a --token-endpoint without TLS on another machine")
     .option("--client-secret-file <file>", "file that holds the client's secret; - for stdin")
     .option("--at <place>", "JSON Pointer to the tokens in the file, such as /user or /accounts/0")
     .option(

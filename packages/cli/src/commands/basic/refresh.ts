@@ -17,6 +17,7 @@ export interface RefreshOptions {
   readonly clientId: string
   readonly issuer?: string
   readonly tokenEndpoint?: string
+  readonly allowHttp?: boolean
   readonly clientSecretFile?: string
   /** Where the file has its tokens, as a JSON Pointer. */
   readonly at?: string
@@ -44,6 +45,7 @@ export async function refresh(
   const clientSecret = await secretOf(options.clientSecretFile, clientId, signal)
   const rejected = await rejectedOf(options.rejected, signal)
   const tokens = await refreshFile<Record<string, unknown>>(file, {
+    allowHttp: options.allowHttp,
     clientId,
     fields,
     clientSecret,
@@ -118,6 +120,7 @@ function fieldsIn(texts: readonly string[] | undefined): TokenFields {
 /** Replaces the library's options in a hint by the flags of this command. */
 function withFlags(hint: string): string {
   return hint
+    .replace("`allowHttp: true`", "--allow-http")
     .replace("`issuer`", "--issuer")
     .replace("`tokenEndpoint`", "--token-endpoint")
     .replace(/`fields\.at`(?: "([\w/.~-]+)")?/, (_, at?: string) => `--at${at ? ` ${at}` : ""}`)
