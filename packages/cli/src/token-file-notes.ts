@@ -80,17 +80,17 @@ export function isOwn(note: TokenFileNote | null, content: Content): boolean {
  * The name depends on the content, so a repeated attempt makes no second copy, and a later copy
  * replaces no earlier one.
  */
-export function copyPathOf(path: string, content: Content): string {
-  return path + COPY + digestOf(content).slice(0, 12)
+export function copyNameOf(path: string, content: Content): string {
+  return basename(path) + COPY + digestOf(content).slice(0, 12)
 }
 
 /** A member that lags behind takes a token that it hasn't seen for the user's content. */
-export function removeCopiesOfOwn(note: TokenFileNote | null): void {
+export function removeCopiesOfOwn(profile: string, note: TokenFileNote | null): void {
   if (note === null) return
-  const folder = dirname(note.path)
-  for (const name of tryOrNull(() => readdirSync(folder)) ?? []) {
-    if (!name.startsWith(basename(note.path) + COPY)) continue
-    const copy = join(folder, name)
-    tryOrNull(() => isOwn(note, readFileSync(copy)) && rmSync(copy))
-  }
+  for (const folder of [dirname(note.path), profile])
+    for (const name of tryOrNull(() => readdirSync(folder)) ?? []) {
+      if (!name.startsWith(basename(note.path) + COPY)) continue
+      const copy = join(folder, name)
+      tryOrNull(() => isOwn(note, readFileSync(copy)) && rmSync(copy))
+    }
 }

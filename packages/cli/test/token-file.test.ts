@@ -13,6 +13,7 @@ import { join } from "node:path"
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
+import { resetProfile } from "../src/commands/up/reset.ts"
 import type { Output } from "../src/terminal/output.ts"
 import { keepTokenFile, parseTokenFileOption, removeTokenFiles } from "../src/token-file.ts"
 import { writeDurably } from "../../../src/io/files/change-file.ts"
@@ -177,10 +178,11 @@ describe("content that quorate didn't write", () => {
 
   const read = (path: string): string => readFileSync(path, "utf8")
 
-  function failCopies(code: string): void {
-    vi.mocked(writeDurably).mockImplementationOnce(() => {
-      throw Object.assign(new Error(code), { code })
-    })
+  function failCopies(...codes: string[]): void {
+    for (const code of codes)
+      vi.mocked(writeDurably).mockImplementationOnce(() => {
+        throw Object.assign(new Error(code), { code })
+      })
     onTestFinished(() => void vi.mocked(writeDurably).mockReset())
   }
 
@@ -222,26 +224,29 @@ describe("content that quorate didn't write", () => {
     expect(copies().map(read)).toEqual([KEY])
   })
 
-  test("is replaced with a warning if the folder is read-only", async () => {
-    const { give, notes, path } = fileWithKey(true)
+  test("is copied into the profile if the folder is read-only, and `reset` leaves it there", async () => {
+    const { give, notes, path, profile } = fileWithKey(true)
     failCopies("EROFS")
 
     expect(await give("at-1")).toBeNull()
 
-    expect([read(path), notes]).toEqual(["at-1\n", [expect.stringContaining("read-only")]])
+    expect(read(path)).toBe("at-1\n")
+    await resetProfile(contextOf(new AbortController(), profile))
+    const copies = readdirSync(profile)
+      .filter((name) => name.startsWith("auth.json"))
+      .map((name) => join(profile, name))
+    expect(copies.map(read)).toEqual([KEY])
+    expect(notes).toEqual([expect.stringContaining(copies[0]!)])
   })
 
-  test.each(["at-1", null])(
-    "stays if the disk is too full for a copy, with the token %j",
-    async (token) => {
-      const { give, path } = fileWithKey()
-      failCopies("ENOSPC")
+  test.each(["at-1", null])("stays if no folder takes a copy, with the token %j", async (token) => {
+    const { give, path } = fileWithKey()
+    failCopies("EROFS", "ENOSPC")
 
-      expect(await give(token)).toMatchObject({ message: expect.stringContaining("ENOSPC") })
+    expect(await give(token)).toMatchObject({ message: expect.stringContaining("ENOSPC") })
 
-      expect(read(path)).toBe(KEY)
-    },
-  )
+    expect(read(path)).toBe(KEY)
+  })
 })
 
 test.each([
