@@ -56,12 +56,12 @@ test("a signal ends a yes-or-no question", async () => {
   await expect(asked).rejects.toThrow("stopped")
 })
 
-test("without a terminal a yes-or-no question fails, and the error contains the question's first line", async () => {
+test("without a terminal a yes-or-no question fails, and the error contains all that a yes would accept", async () => {
   const at = terminal(false)
 
-  await expect(confirmed("It costs.\nReally?", never, at)).rejects.toMatchObject({
+  await expect(confirmed("It costs.\nA lot.\nReally?", never, at)).rejects.toMatchObject({
     kind: "usage",
-    message: "--yes is needed, because there is no interactive terminal. It costs.",
+    message: "--yes is needed, because there is no interactive terminal. It costs.\nA lot.",
   })
   expect(at.shown()).toBe("")
 })

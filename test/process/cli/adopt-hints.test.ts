@@ -166,9 +166,15 @@ test("`status` and `doctor` show a program that has never asked, and one that ha
   expect(await send("token")).toBe(200)
 })
 
-test("`adopt` and `doctor` warn while other users can read the placeholder, and keep the mode", async () => {
+test("`adopt` closes the file to other users, and warns like `doctor` if it is opened again", async () => {
   const { at, one, settings } = await adoptingLab()
   const { file } = await settings("rclone.conf")
+  chmodSync(file, 0o644)
+  expect((await one.run("adopt", file, ...at)).stderr).toContain("Other users lose their access")
+  expect(statSync(file).mode & 0o777).toBe(0o644)
+  await one.run("adopt", file, "--yes", ...at)
+  expect(statSync(file).mode & 0o777).toBe(0o600)
+
   const said = async (mode: number): Promise<readonly string[]> => {
     chmodSync(file, mode)
     const ran = [await one.run("adopt", file, "--yes", ...at), await one.run("doctor")]

@@ -51,8 +51,9 @@ export async function confirmed(
   isUsual = false,
 ): Promise<boolean> {
   if (isUnattended(terminal)) {
+    // The last line only asks. All others say what --yes would accept.
     throw cliUsageError(
-      `--yes is needed, because there is no interactive terminal. ${question.split("\n")[0] ?? ""}`,
+      `--yes is needed, because there is no interactive terminal. ${question.replace(/\n.*$/, "")}`,
       HINT,
     )
   }
