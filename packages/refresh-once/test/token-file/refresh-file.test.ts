@@ -19,6 +19,7 @@ import { isQuorateError } from "../../../../src/core/base/errors.ts"
 import { mockedServer } from "../../../../test/helpers/mocked-server.ts"
 import { expectMode, isPosix } from "../../../../test/helpers/portable.ts"
 import { refreshFile, type RefreshFileOptions, takeFromFile } from "../../src/token-file/index.ts"
+import { journalPath } from "../../src/token-file/journal.ts"
 import { tool } from "./tool.ts"
 
 const failure = async (work: Promise<unknown>) => {
@@ -418,12 +419,16 @@ test.each([
   [503, '{"error":"server_error"}', "the server reported an error (server_error)"],
   [502, "Bad Gateway", "the server reported an error (http_502)"],
   [200, "{}", "the server's response has no usable tokens (no_token)"],
-])("a %i with %s isn't reported as a lost response", async (status, body, message) => {
-  const { file, logIn } = await tool()
-  await logIn({ expires_at: 4_000_000_000 })
-  const fetch = async (): Promise<Response> => new Response(body, { status })
-  const options = { ...TOKEN_ENDPOINT, clientId: "my-tool", fetch, force: true }
+])(
+  "a %i with %s isn't reported as a lost response, and leaves no token beside the file",
+  async (status, body, message) => {
+    const { file, logIn } = await tool()
+    const refreshToken = await logIn({ expires_at: 4_000_000_000 })
+    const fetch = async (): Promise<Response> => new Response(body, { status })
+    const options = { ...TOKEN_ENDPOINT, clientId: "my-tool", fetch, force: true }
 
-  await expect(refreshFile(file, options)).rejects.toThrow(message)
-  await expect(refreshFile(file, options)).rejects.toThrow("it is unknown whether")
-})
+    await expect(refreshFile(file, options)).rejects.toThrow(message)
+    expect(readFileSync(journalPath(file), "utf8")).not.toContain(refreshToken)
+    await expect(refreshFile(file, options)).rejects.toThrow("it is unknown whether")
+  },
+)
