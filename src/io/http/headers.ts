@@ -11,10 +11,23 @@ export type Header = readonly [name: string, value: string]
  * Headers that only concern the two ends of one connection (RFC 9110 §7.6.1), and headers that the
  * program in between sets itself.
  */
-const NOT_FORWARDED = new Set(
-  `connection keep-alive proxy-authenticate proxy-authentication-info proxy-authorization proxy-connection te trailer
-  transfer-encoding upgrade expect host authorization dpop origin`.split(/\s+/),
-)
+const NOT_FORWARDED = new Set([
+  "connection",
+  "keep-alive",
+  "proxy-authenticate",
+  "proxy-authentication-info",
+  "proxy-authorization",
+  "proxy-connection",
+  "te",
+  "trailer",
+  "transfer-encoding",
+  "upgrade",
+  "expect",
+  "host",
+  "authorization",
+  "dpop",
+  "origin",
+])
 
 export function headersOf({ rawHeaders }: IncomingMessage): readonly Header[] {
   return rawHeaders.flatMap((name, at) => (at % 2 === 0 ? [[name, rawHeaders[at + 1] ?? ""]] : []))

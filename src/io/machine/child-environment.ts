@@ -13,12 +13,11 @@ export const LOADER_VARIABLES: readonly string[] = [
   "NIX_LD_LIBRARY_PATH",
 ]
 /**
- * The variables that a background process gets. They say where the executable's libraries are,
- * which certificates to trust and where the keychain is, and Windows needs some of them. None of
- * them can contain a secret or a command, or loads code that the executable doesn't ask for.
+ * The other variables that a background process gets. They say which certificates to trust and
+ * where the keychain is, and Windows needs some of them. None of them can contain a secret or a
+ * command, or loads code that the executable doesn't ask for.
  */
 const KEPT_VARIABLES = [
-  ...LOADER_VARIABLES,
   "SSL_CERT_FILE",
   "SSL_CERT_DIR",
   "NODE_EXTRA_CA_CERTS",
@@ -54,7 +53,7 @@ export function backgroundEnvironment(
 ): Readonly<Record<string, string>> {
   const certificates = certificateOptions(env, flags)
   return {
-    ...pickVariables(env, KEPT_VARIABLES),
+    ...pickVariables(env, [...LOADER_VARIABLES, ...KEPT_VARIABLES]),
     ...(certificates === "" ? {} : { NODE_OPTIONS: certificates }),
     ...(electronAsNode ? { ELECTRON_RUN_AS_NODE: "1" } : {}),
   }
