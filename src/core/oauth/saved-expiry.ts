@@ -4,7 +4,7 @@
  * An expiry counts unless the token is a JWT that ends earlier. A lifetime counts from the earliest
  * time in the object that may be the issue time, and never from later than the file was written.
  *
- * An end that is too early costs one refresh, while one that is too late hands out an expired token.
+ * An end that is too early costs one refresh, and one that is too late hands out an expired token.
  * So a doubt counts against the token, but only if the reader can refresh and that ends the doubt.
  */
 
