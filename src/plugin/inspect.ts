@@ -5,7 +5,13 @@ import { sqliteView } from "../io/storage/sqlite.ts"
 import { decodeEntry, decodeState } from "../io/wire/entries.ts"
 import { decodeSigned, readAuditLine } from "../io/wire/signed.ts"
 
-export { inspectProfile, isInClusterOf, onDisk, wasAdmitted } from "../session/profile/inspect.ts"
+export {
+  inspectProfile,
+  isInClusterOf,
+  mayBeCopy,
+  onDisk,
+  wasAdmitted,
+} from "../session/profile/inspect.ts"
 
 export type AuditEvent = EntrySummary & EntryOrigin
 

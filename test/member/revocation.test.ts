@@ -6,6 +6,12 @@ import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 
 const HOUR_MS = 3_600_000
 
+function useIssuer(issuer: string): void {
+  const settings = new Scenario().settings()
+  const spy = vi.spyOn(Scenario.prototype, "settings").mockReturnValue({ ...settings, issuer })
+  onTestFinished(() => spy.mockRestore())
+}
+
 /** A device whose user has ended the login without success. */
 async function endedOffline(): Promise<Scenario> {
   const cluster = await Scenario.loggedIn({ members: 1 })
@@ -72,9 +78,7 @@ test.each([
 ])(
   "after a new login at %s the old one is ended only if the new one survives that: %s",
   async (issuer, isEnded) => {
-    const settings = new Scenario().settings()
-    const spy = vi.spyOn(Scenario.prototype, "settings").mockReturnValue({ ...settings, issuer })
-    onTestFinished(() => spy.mockRestore())
+    useIssuer(issuer)
     const cluster = await endedOffline()
     // An imported login may be the old one.
     const device = cluster.at(0)
@@ -95,12 +99,12 @@ test.each([
 )
 
 /** The second of two devices has ended the login without success. Only the first one votes. */
-async function endedOnLaptop(isCutOff: boolean): Promise<Scenario> {
+async function endedOnLaptop(isCutOff: boolean, compromised = false): Promise<Scenario> {
   const cluster = await Scenario.loggedIn({ members: 1, learners: 1 })
   await cluster.runFor(15_000)
   if (isCutOff) cluster.world.network.partition([])
   cluster.world.setRoute({ requestLost: 1 })
-  const ended = cluster.at(1).revoke()
+  const ended = cluster.at(1).run("revoke", { compromised })
   await cluster.until("it has logged out", () => cluster.heads()[1] === "-")
   await cluster.runFor(25_000)
   await cluster.finish(ended)
@@ -108,8 +112,39 @@ async function endedOnLaptop(isCutOff: boolean): Promise<Scenario> {
   return cluster
 }
 
-test("a device that is cut off retries the revocation without a quorum, also after a restart", async () => {
+test("a device that is cut off doesn't end the login that another one has made since", async () => {
   const cluster = await endedOnLaptop(true)
+  const { server } = cluster.world
+  server.habits = { ...server.habits, hasOneGrant: true, revokesFamily: true }
+  await cluster.finish(cluster.login(0))
+
+  cluster.world.setRoute({ requestLost: 0 })
+  await cluster.runFor(HOUR_MS)
+  cluster.world.network.heal()
+  await cluster.runFor(2 * HOUR_MS)
+
+  expect(server.isRevoked(2)).toBe(false)
+  expect(cluster.status(0).stage).toBe("ready")
+})
+
+test("a device that is cut off retries when it has met the others", async () => {
+  const cluster = await endedOnLaptop(true)
+  cluster.world.setRoute({ requestLost: 0 })
+
+  await cluster.runFor(HOUR_MS)
+  expect(cluster.world.server.isRevoked(1)).toBe(false)
+  expect(cluster.status(1).unendedSince).toBeDefined()
+
+  cluster.world.network.heal()
+  await cluster.until("it is over", () => cluster.world.server.isRevoked(1), 2 * HOUR_MS)
+})
+
+test.each([
+  ["after a theft", "https://as.example", true],
+  ["where a revocation ends only one login", "https://acme.authkit.app", false],
+])("a device retries without a quorum %s, also after a restart", async (_, issuer, compromised) => {
+  useIssuer(issuer)
+  const cluster = await endedOnLaptop(true, compromised)
   cluster.member(1).crash()
   cluster.member(1).start()
 
@@ -119,8 +154,8 @@ test("a device that is cut off retries the revocation without a quorum, also aft
   expect(cluster.status(1).quorum).toBe(false)
 })
 
-test("a device that was cut off for hours retries only when it has met the others", async () => {
-  const cluster = await endedOnLaptop(true)
+test("hours after a theft, a device retries only when it has met the others", async () => {
+  const cluster = await endedOnLaptop(true, true)
   await cluster.runFor(2 * HOUR_MS)
   cluster.world.setRoute({ requestLost: 0 })
 
@@ -134,7 +169,7 @@ test("a device that was cut off for hours retries only when it has met the other
 test.each(["is cut off", "has a silent connection"])(
   "a device that %s doesn't retry once the others may have logged in again",
   async (how) => {
-    const cluster = await endedOnLaptop(false)
+    const cluster = await endedOnLaptop(false, true)
     if (how === "is cut off") cluster.world.network.partition([])
     else cluster.member(0).sleep()
     cluster.world.setRoute({ requestLost: 0 })
@@ -176,4 +211,20 @@ test("quorate gives up after a week, and then sets no more timers", async () => 
 
   expect(cluster.status(0).unendedSince).toBeUndefined()
   expect(cluster.world.scheduler.nextAtMs()).toBe(null)
+})
+
+test("a device that was removed while it was cut off doesn't end the newer login", async () => {
+  const cluster = await endedOnLaptop(true)
+  const { server } = cluster.world
+  server.habits = { ...server.habits, hasOneGrant: true, revokesFamily: true }
+  await cluster.finish(cluster.at(0).remove(cluster.member(1).id, true))
+  await cluster.finish(cluster.login(0))
+
+  cluster.world.setRoute({ requestLost: 0 })
+  await cluster.runFor(HOUR_MS)
+  cluster.world.network.heal()
+  await cluster.runFor(HOUR_MS)
+
+  expect(server.isRevoked(2)).toBe(false)
+  expect(cluster.status(1)).toMatchObject({ cause: "removed", unendedSince: expect.any(Number) })
 })

@@ -7,7 +7,8 @@ import { MINUTE_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts
 import { drawScenario, endsByAdvice } from "../../cluster/simulate/story/script.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { Capability } from "../../src/core/refresh/types.ts"
-import { hasMovedMark } from "../../src/member/membership/moved-mark.ts"
+import type { BlobReader } from "../../src/core/ports/storage.ts"
+import { hasMovedMark, wasMovedWith } from "../../src/member/membership/moved-mark.ts"
 
 interface Case {
   readonly policy: "strict" | "reject" | "multi-use"
@@ -176,13 +177,14 @@ test.each([false, true])(
 test("a moved device at a tolerant server listens for forgotten devices for a week", async () => {
   const cluster = await Scenario.loggedIn({ members: 1, policy: { type: "multi-use" } })
   const member = cluster.member(0)
+  const disk: BlobReader = { readBlob: (name) => member.disk.content.blobs.get(name) ?? null }
   const listensAfter = async (days: number): Promise<boolean> => {
     member.crash()
     await cluster.runFor(days * 24 * 60 * MINUTE_MS)
     member.start()
     cluster.demand(0, true)
     await cluster.runFor(MINUTE_MS)
-    return hasMovedMark({ readBlob: (name) => member.disk.content.blobs.get(name) ?? null })
+    return hasMovedMark(disk)
   }
   await cluster.runFor(MINUTE_MS)
   member.restore(member.disk.image(), false, true)
@@ -193,6 +195,8 @@ test("a moved device at a tolerant server listens for forgotten devices for a we
     false,
   ])
   expect(cluster.heads()).toEqual(["1.4"])
+  // Its original may use the login for longer than that.
+  expect([wasMovedWith(disk, 1), wasMovedWith(disk, 2)]).toEqual([true, false])
 })
 
 test("a moved backup still believes a read-only member after a restart", async () => {

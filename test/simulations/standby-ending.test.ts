@@ -149,13 +149,13 @@ describe("ending", () => {
     expect(desk.application.coordinator.status().members[1]).toMatchObject({ loggedOut: true })
   })
 
-  test("a cut-off device retries the revocation of both logins, and serves neither", async () => {
+  test("after a theft, a cut-off device retries the revocation of both logins, and serves neither", async () => {
     const { home, laptop, leave, server } = await twoDevices()
     const grant = await home.logInStandby(laptop)
     await leave()
     await home.getToken(laptop)
     home.world.setRoute({ requestLost: 1 })
-    expect(await home.finish(run(laptop)("revoke", {}))).toBe(false)
+    expect(await home.finish(run(laptop)("revoke", { compromised: true }))).toBe(false)
     const { refreshes } = server.counts
 
     home.world.setRoute({ requestLost: 0 })

@@ -19,5 +19,6 @@ export const KEY_TRIALS: readonly string[] = [
   "the laptop lacks the storage, laptop revokes, 60000 ms, desk refreshes",
   "the laptop was off, desk logs in, 60000 ms, desk reports the other stolen",
   "the laptop owes a revocation, desk refreshes, 60000 ms, desk refreshes",
+  "the laptop owes a revocation, desk removes the other, 60000 ms, desk refreshes",
   "the laptop has the URL of a copy, desk refreshes, 60000 ms, laptop refreshes",
 ]

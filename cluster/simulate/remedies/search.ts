@@ -189,16 +189,11 @@ async function awaitRefresh(
 }
 
 /** False if the user has ended the login, or a warning has come true. */
-function isOwed(
-  home: Scenario,
-  { disowned, hasRecovered, hasRemovedStorage, logins, removed }: Effects,
-): boolean {
+function isOwed(home: Scenario, { disowned, hasRecovered, logins, removed }: Effects): boolean {
   const { server } = home.world
   const family = logins.at(-1) ?? 0
-  // With one grant, a failed login ends this one too. So does the revocation of an earlier login,
-  // which a device sends after all if it has lost its quorum.
-  const mayBeEnded = home.family !== family || removed.size > 0 || hasRemovedStorage
-  const isEnded = server.habits.hasOneGrant && mayBeEnded && server.isRevoked(family)
+  // With one grant, a failed login ends this one too.
+  const isEnded = server.habits.hasOneGrant && home.family !== family && server.isRevoked(family)
   if (disowned.has(family) || isEnded || hasRecovered || server.counts.revoked > 0) return false
   // A device that the user has given up may have the only working token.
   const { pairs } = home.record

@@ -1,7 +1,8 @@
 /**
  * The stored mark of a moved disk that has no refresh token whose reuse could do harm. Such a
  * member carries on. But the disk may be a backup, so it also listens for devices that joined
- * later: for a week, or until it has another ID or login. Older releases ignore this blob.
+ * later, for a week. It may also be a copy, whose original still uses the login. So the mark stays,
+ * without its time, until the member has another ID or login.
  */
 
 import type { BlobReader } from "../../core/ports/storage.ts"
@@ -18,8 +19,22 @@ interface Device {
 const BLOB = "moved"
 const LISTEN_MS = 7 * 86_400_000
 
+function readFields(storage: BlobReader): readonly string[] {
+  return Buffer.from(storage.readBlob(BLOB) ?? [])
+    .toString()
+    .split(" ")
+}
+
+/** True while the member listens for devices that it has forgotten. */
 export function hasMovedMark(storage: BlobReader): boolean {
-  return (storage.readBlob(BLOB)?.length ?? 0) > 0
+  const [, , untilMs] = readFields(storage)
+  return untilMs !== undefined
+}
+
+/** True if the disk already had the login of this epoch when it was moved or copied. */
+export function wasMovedWith(storage: BlobReader, epoch: Epoch): boolean {
+  const [, marked] = readFields(storage)
+  return Number(marked) === epoch
 }
 
 /** @throws QuorateError kind `store`. */
@@ -27,12 +42,11 @@ export function writeMovedMark({ self, server, storage }: Device, epoch: Epoch):
   storage.writeBlob(BLOB, Buffer.from(`${self} ${epoch} ${server.nowMs() + LISTEN_MS}`))
 }
 
-/** Deletes a mark that has ended. @returns true if it still holds. */
+/** Deletes what has ended of the mark. @returns true if the member still listens. */
 export function checkMovedMark({ self, server, storage }: Device, epoch: Epoch): boolean {
-  const [id, marked, untilMs] = Buffer.from(storage.readBlob(BLOB) ?? [])
-    .toString()
-    .split(" ")
-  const holds = id === self && Number(marked) === epoch && server.nowMs() < Number(untilMs)
-  if (!holds) storage.writeBlobEventually(BLOB, new Uint8Array())
-  return holds
+  const [id, marked, untilMs] = readFields(storage)
+  const holds = id === self && Number(marked) === epoch
+  if (holds && server.nowMs() < Number(untilMs)) return true
+  storage.writeBlobEventually(BLOB, Buffer.from(holds ? `${self} ${epoch}` : ""))
+  return false
 }

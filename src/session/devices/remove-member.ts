@@ -39,7 +39,9 @@ export async function removeMember(
     known?.capability === "full" && (standby === "ready" || standby === "active")
   // Revoking comes first, because it needs no quorum and every minute counts.
   const isRevoked =
-    compromised && known !== undefined && (await keepAliveDuring(coordinator.run("revoke", {})))
+    compromised &&
+    known !== undefined &&
+    (await keepAliveDuring(coordinator.run("revoke", { compromised })))
   await beforeRemoval?.()
   const isCovered = await keepAliveDuring(
     coordinator.run("remove", { member: known?.id ?? id, holderIsGone }),

@@ -25,6 +25,7 @@ import type {
   MemberId,
   TokenPair,
 } from "../../core/refresh/types.ts"
+import { isRestored } from "../../core/status/devices.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
@@ -32,6 +33,7 @@ import { decodeAdmission } from "../../io/wire/admission.ts"
 import { decodeState } from "../../io/wire/entries.ts"
 import { FrameError } from "../../io/wire/errors.ts"
 import { decodeEntryWithoutSignature } from "../../io/wire/signed.ts"
+import { wasMovedWith } from "../../member/membership/moved-mark.ts"
 import { savedProfile } from "./profile.ts"
 import { chosenSettings, notInitialized, readRecord } from "./settings.ts"
 import { decryptCachedToken } from "./cached-token.ts"
@@ -182,6 +184,19 @@ export function savedCapability(
     if (entry?.type === "renounce" && isOwn(entry.member)) capability = "witness"
   }
   return capability
+}
+
+/**
+ * True if an original of this profile may still use its login, although it isn't among the members.
+ * The status doesn't show that where the replay policy lets a copy refresh.
+ */
+export function mayBeCopy(
+  directory: Pick<ProfileDirectory, "stateDb">,
+  status: Parameters<typeof isRestored>[0],
+): boolean {
+  if (isRestored(status)) return true
+  const { epoch } = onDisk(directory)
+  return epoch > 0 && wasMovedWith(sqliteView(directory.stateDb), epoch)
 }
 
 /** True if another device has admitted this one to its cluster. */

@@ -5,6 +5,7 @@
 
 import { isQuorateError } from "../../core/base/errors.ts"
 import { awaitLazyImport } from "../../core/base/late.ts"
+import type { CommandArgument } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
 import type { StandbyLogin } from "./login.ts"
 
@@ -12,21 +13,25 @@ import type { StandbyLogin } from "./login.ts"
 export async function revokeBoth(
   shared: Pick<Coordinator, "run">,
   standby: Pick<StandbyLogin, "take">,
+  request: CommandArgument<"revoke">,
 ): Promise<boolean> {
   // This comes first. After the logout, any process would delete the standby login unrevoked.
   const login = await standby.take().catch(() => "unreadable" as const)
   if (login === null || login === "unreadable")
-    return (await shared.run("revoke", {})) && login === null
+    return (await shared.run("revoke", request)) && login === null
   const { provider, refreshToken } = login
   const refreshParameters = login.terms ?? undefined
   try {
-    return await shared.run("revoke", { standby: { refreshToken, terms: refreshParameters } })
+    return await shared.run("revoke", {
+      ...request,
+      standby: { refreshToken, terms: refreshParameters },
+    })
   } catch (error) {
     // The member may not have kept the token, so this process tries once.
     const { revoke } = await awaitLazyImport(import("../../io/oauth/revoke.ts"))
     const isRevoked = revoke(provider, refreshToken, refreshParameters)
     const isOlderHost = isQuorateError(error) && error.code === "HOST_BUSY"
-    if (isOlderHost) return (await shared.run("revoke", {})) && isRevoked
+    if (isOlderHost) return (await shared.run("revoke", request)) && isRevoked
     await isRevoked
     throw error
   }

@@ -271,9 +271,10 @@ test.runIf(process.platform === "linux")(
 
 // A migration tool has copied the profile to a new computer, and the original stays in use.
 describe.runIf(process.platform === "linux")("the copy of an only device", { tags: "long" }, () => {
-  async function originalAndCopy() {
+  async function originalAndCopy(policy = "strict") {
     const one = await machine()
     await one.run("up", ...client(one))
+    expect((await one.run("set", "replay-policy", policy)).code).toBe(0)
     await one.run("down")
     const copy = join(one.directory, "phone")
     copyProfile(one.profile, copy)
@@ -281,14 +282,17 @@ describe.runIf(process.platform === "linux")("the copy of an only device", { tag
     return { one, at: ["--profile", copy] as const }
   }
 
-  test("is reset without revoking the original's login", async () => {
-    const { at, one } = await originalAndCopy()
+  test.each(["strict", "multi-use"])(
+    "is reset without revoking the original's login under %s",
+    async (policy) => {
+      const { at, one } = await originalAndCopy(policy)
 
-    const { stderr } = await one.run("reset", "--yes", ...at)
+      const { stderr } = await one.run("reset", "--yes", ...at)
 
-    expect((await one.json("token", "--force")).value).toMatchObject({ generation: 3 })
-    expect(stderr).toContain("isn't revoked")
-  })
+      expect((await one.json("token", "--force")).value).toMatchObject({ generation: 3 })
+      expect(stderr).toContain("isn't revoked")
+    },
+  )
 
   test("joins with the original's ticket, as a device of its own", async () => {
     const { at, one } = await originalAndCopy()

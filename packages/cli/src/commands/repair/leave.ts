@@ -16,6 +16,7 @@ import {
   waitForClusterState,
   withSession,
 } from "../../with-session.ts"
+import { REVOCATION_FAILED } from "../login/logout.ts"
 import { quotedNames } from "#base/errors"
 
 export async function leave(context: Context): Promise<void> {
@@ -27,6 +28,7 @@ export async function leave(context: Context): Promise<void> {
       const status = session.status()
       agreeToLeave(status.members.find(({ self }) => self)?.id, status, agree)
       await session.leave()
+      if (session.status().unendedSince !== undefined) output.note(REVOCATION_FAILED)
     }),
   )
   output.answer(
