@@ -63,6 +63,29 @@ test("if one API rejects its token, only that token is refreshed", async () => {
   expect(as.counters().posts).toBe(3)
 })
 
+test.each([
+  [FIRST, NOTES],
+  [NOTES, FIRST],
+])("a dead token for %j leaves the other API its token", async (dead, other) => {
+  const { as, session } = await loggedIn()
+  const [rejected, kept] = [await session.getToken(dead), await session.getToken(other)]
+  const events: unknown[] = []
+  for (const target of [dead, other])
+    session.for(target).subscribe(({ type }) => void (type === "token" && events.push(target)))
+  await fetch(as.revocationEndpoint, {
+    method: "POST",
+    body: new URLSearchParams({ client_id: as.clientId, token: rejected.accessToken }),
+  })
+
+  for (const options of [{ rejected: rejected.accessToken }, {}])
+    await expect(session.getToken({ ...dead, ...options })).rejects.toMatchObject({
+      code: "LOGIN_REQUIRED",
+    })
+
+  expect((await session.getToken(other)).accessToken).toBe(kept.accessToken)
+  expect(events).toEqual([dead])
+})
+
 test("the token for the first API is refreshed without changing the others", async () => {
   const { as, session } = await loggedIn()
   const first = await session.getToken()

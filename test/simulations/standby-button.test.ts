@@ -88,6 +88,9 @@ describe("the last stage", () => {
 
     expect(laptop.status()).toMatchObject({ stage: "connecting", standby: "needed" })
     expect(laptop.status().stopsAt).toBeUndefined()
+    await expect(home.getToken(laptop, { mode: "cached-only" })).rejects.toMatchObject({
+      code: "NO_VALID_TOKEN",
+    })
   })
 
   test("doesn't switch callers to the unexpired token of a rejected standby login", async () => {

@@ -1,7 +1,7 @@
 /** The rules of the standby login that hold at every moment, whatever the user does. */
 
 import type { CoordinatorEvent } from "../../../src/core/ports/coordinator.ts"
-import { isOlder, type TokenVersion } from "../../../src/core/refresh/types.ts"
+import { isOlder, isSameVersion, type TokenVersion } from "../../../src/core/refresh/types.ts"
 import { isValid } from "../../../src/member/remote/ipc-client.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import type { Sending } from "../world/watch.ts"
@@ -61,6 +61,8 @@ export class StandbyInvariants {
     const before = this.#seen.get(device)
     this.#seen.set(device, { ...token, isStandby: owner !== undefined })
     expect((owner ?? device) === device, "serves another device's standby login")
+    // A token is announced once more when it is found to be dead.
+    if (token.isDead === true && before !== undefined && isSameVersion(before, token)) return
     if (before !== undefined && (before.isStandby || owner !== undefined))
       expect(isOlder(before, token), "the token's version didn't rise")
     if (owner === undefined) return

@@ -1,7 +1,10 @@
 // `GET /v1/token` without parameters skips the router, and must be answered as if it hadn't.
 
-import { expect, test } from "vitest"
+import { expect, onTestFinished, test } from "vitest"
 
+import { openSession } from "#api"
+import { errorCodeOrNull } from "#base/errors"
+import { codeOf } from "../../../test/session/calls.ts"
 import { deriveReadOnlyKey, revokeClient, readOrCreateClientSecret } from "../src/clients.ts"
 import { raw, served } from "./gateways.ts"
 
@@ -47,4 +50,20 @@ test("the cached token follows a refresh and ends with a logout", async () => {
 
   await session.logout()
   expect(await (await ask("/v1/token")).json()).toMatchObject({ error: { code: "LOGIN_REQUIRED" } })
+})
+
+test("a dead token leaves the cache, the long poll and the sessions behind the gateway", async () => {
+  const { as, ask, gateway, secret, session } = await served()
+  const remote = await openSession({ cluster: { gateway: gateway.url, secret } })
+  onTestFinished(() => remote.close())
+  const { accessToken: token } = await remote.getToken()
+  const body = new URLSearchParams({ client_id: as.clientId, token })
+  await fetch(as.revocationEndpoint, { method: "POST", body })
+
+  expect(await codeOf(session.getToken({ rejected: token }))).toBe("LOGIN_REQUIRED")
+
+  const poll = await ask("/v1/token?wait=1", { headers: { "if-none-match": '"0.1"' } })
+  for (const response of [poll, await ask("/v1/token")])
+    expect(await response.text()).not.toContain(token)
+  await expect.poll(() => remote.getToken().catch(errorCodeOrNull)).toBe("LOGIN_REQUIRED")
 })

@@ -19,6 +19,8 @@ export interface CurrentToken {
    * value decides whether the token is still valid.
    */
   readonly endsAtUptimeMs: number
+  /** True if the token counts as expired, because it is known not to work: see `dead-tokens.ts`. */
+  readonly isDead?: boolean | undefined
   readonly generation: Generation
   readonly epoch: Epoch
   readonly scope: string | null
@@ -85,7 +87,7 @@ export interface CurrentToken {
 /** The newest token for another target of the same login. */
 export interface OtherTargetToken extends Pick<
   CurrentToken,
-  "accessToken" | "tokenType" | "expiresAtMs" | "endsAtUptimeMs" | "scope" | "held"
+  "accessToken" | "tokenType" | "expiresAtMs" | "endsAtUptimeMs" | "isDead" | "scope" | "held"
 > {
   readonly target: TokenTarget
   readonly since: Generation
@@ -127,6 +129,11 @@ export interface RefreshHoldTimes {
  */
 export function lacksAccessToken(token: CurrentToken | null): boolean {
   return token !== null && token.accessToken === "" && token.generation > 1
+}
+
+/** Returns how many of the login's access tokens are dead. */
+export function deadTokenCount(token: CurrentToken | null): number {
+  return [token, ...(token?.others ?? [])].filter((one) => one?.isDead === true).length
 }
 
 // Presents the token for one target as if it were the login's only token, so that most code doesn't
@@ -176,7 +183,8 @@ function buildTokenFor(token: CurrentToken, target: TokenTarget | null): Current
   const other = others.find((otherToken) => isSameTarget(otherToken.target, target))
   if (other === undefined) return null
   const { since: generation, target: _, ...own } = other
-  return { ...first, ...own, generation }
+  const { isDead: _ofFirst, ...common } = first
+  return { ...common, ...own, generation }
 }
 
 /** Why the server gives no token for the target. Null if it didn't reject one. */

@@ -17,7 +17,12 @@ import {
 } from "../../io/machine/profile.ts"
 import { type Expiry, remainingLifetimeMs } from "../../core/base/expiry.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import { type Coordinator, type CurrentToken, tokenFor } from "../../core/ports/coordinator.ts"
+import {
+  type Coordinator,
+  type CurrentToken,
+  deadTokenCount,
+  tokenFor,
+} from "../../core/ports/coordinator.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { Storage } from "../../core/ports/storage.ts"
 import { sqliteView } from "../../io/storage/sqlite.ts"
@@ -154,7 +159,7 @@ const CACHE_AFTER_MS = 40
 export type CacheStorage = Pick<Storage, "readBlob" | "writeBlob">
 
 /**
- * Saves each new token after waiting callers got it. A logout or revocation is saved at once.
+ * Saves each new token after waiting callers got it. A logout or a dead token is saved at once.
  * Otherwise a command could print the old token for a moment, even after a theft.
  */
 export function keepTokenCache(
@@ -164,7 +169,8 @@ export function keepTokenCache(
 ): void {
   coordinator.subscribe((event) => {
     if (event.type !== "token") return
-    if (event.token === null) tryUpdateTokenCache(coordinator, storage, atRest)
+    if (event.token === null || deadTokenCount(event.token) > 0)
+      tryUpdateTokenCache(coordinator, storage, atRest)
     else updateTokenCacheSoon(coordinator, storage, atRest)
   })
 }
@@ -216,6 +222,7 @@ export function updateTokenCache(
  */
 function isSameStoredToken(known: CurrentToken | null, token: CurrentToken | null): boolean {
   if (known === null || token === null) return known === token
+  if (deadTokenCount(known) !== deadTokenCount(token)) return false
   const isNear = Math.abs(known.endsAtUptimeMs - token.endsAtUptimeMs) < 1_000
   // Older releases don't save the ID token, so a token without one is saved again.
   const isWhole = known.idToken !== undefined || token.idToken === undefined

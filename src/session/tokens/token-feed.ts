@@ -60,7 +60,9 @@ export interface TokenCall extends GetTokenOptions {
   readonly timeoutMs: number
 }
 
-interface DemandOptions extends Partial<Pick<Demand, "force" | "isReminder" | "keepsToken">> {
+interface DemandOptions extends Partial<
+  Pick<Demand, "force" | "isRejected" | "isReminder" | "keepsToken">
+> {
   readonly target: TokenTarget | null
 }
 
@@ -136,6 +138,13 @@ export class TokenFeed {
     if (demand !== null) this.#parts.coordinator.demand(demand)
   }
 
+  /** Tells the coordinator of a rejected token, for a call that doesn't wait for the next one. */
+  report(target: TokenTarget | null, rejected: string | undefined): void {
+    const token = this.current(target)
+    if (token !== null && token.isDead !== true && isRejected(token.accessToken, rejected))
+      this.demand(token, { target, isRejected: true })
+  }
+
   #demandAfter(
     seen: TokenVersion | null,
     { force = false, target, ...rest }: DemandOptions,
@@ -166,7 +175,7 @@ export class TokenFeed {
     const wait = new TokenWait({ ...own, failFast, signal, timeoutMs, withholding })
     this.#waits.add(wait)
     const isRefused = seen !== null && isRejected(seen.accessToken, call.rejected)
-    const wanted = { target, ...(!isRefused && { keepsToken: true }) }
+    const wanted = { target, ...(isRefused ? { isRejected: true } : { keepsToken: true }) }
     const stopReminding = this.#remind(() => this.demand(seen, { ...wanted, isReminder: true }))
     try {
       if (failFast === true) coordinator.hurry()

@@ -29,6 +29,21 @@ test("`run --write-token` keeps the newest token in a file that only this user c
   await vi.waitFor(() => expect(existsSync(path)).toBe(false))
 })
 
+test("a dead token leaves the file, and `quorate token` doesn't print it again", async () => {
+  const one = await lab()
+  const { access_token: token, refresh_token: refreshToken } = await one.loggedIn()
+  const path = join(one.directory, "token")
+  one.start("run", "--write-token", path)
+  await vi.waitFor(() => expect(existsSync(path)).toBe(true))
+  one.server.revokeFamily(refreshToken)
+
+  const { code } = await one.run("token", `--rejected=${token}`)
+
+  expect(code).not.toBe(0)
+  expect(await one.run("token")).toMatchObject({ code, stdout: "" })
+  await vi.waitFor(() => expect(existsSync(path)).toBe(false))
+})
+
 test("`run --write-token` removes the token of a login that ended while the command was not running", async () => {
   const one = await lab()
   const { access_token: token } = await one.loggedIn()

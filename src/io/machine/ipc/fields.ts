@@ -181,6 +181,7 @@ const ACCESS_TOKEN = {
   tokenType: text,
   expiresAtMs: finite,
   endsAtUptimeMs: finite,
+  isDead: maybe(flag),
   scope: orNull(scopeText),
   held,
 }
