@@ -70,8 +70,8 @@ const SECOND_LOGINS: Readonly<Record<SecondLoginEffect, string>> = {
 }
 
 /** Names the host if the server is recognised only there, and not where others run it. */
-function secondLoginName({ host, loginsMax, name }: KnownServer): string {
-  const [, only] = /^\^([a-z\\.]+)\$$/.exec(host?.source ?? "") ?? []
+function secondLoginName({ host, loginsMax, looks, name }: KnownServer): string {
+  const [, only] = /^\^([a-z\\.]+)\$$/.exec((looks ? null : host)?.source ?? "") ?? []
   const notes = [only && `only ${only.replaceAll("\\", "")}`, loginsMax && `up to ${loginsMax}`]
   return notes.some(Boolean) ? `${name} (${notes.filter(Boolean).join(", ")})` : name
 }

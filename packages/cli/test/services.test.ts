@@ -75,7 +75,7 @@ test.each([
   ["https://github.com/login/oauth", { hasOneToken: true }],
   ["https://www.figma.com", { hasOneToken: true }],
   ["https://codeberg.org", { policyAdvice: expect.stringMatching(/^reject/) as string }],
-  ["https://gitea.com", { policyAdvice: expect.stringMatching(/^multi-use/) as string }],
+  ["https://gitea.com", { policyAdvice: expect.stringMatching(/^reject if/) as string }],
   ["https://bitbucket.org", { policyAdvice: expect.stringMatching(/^grace:600/) as string }],
 ])("%s rotates tokens as its documentation says", (issuer, facts) => {
   expect(findServer(issuer)).toMatchObject(facts)

@@ -2,6 +2,7 @@
 
 import type { CauseCode, SigningKey, ClientIdentity } from "../oauth/types.ts"
 import type { ServerFields } from "../oauth/answers/server-fields.ts"
+import type { SecondLoginRisk } from "../oauth/servers/known-server.ts"
 import { isSameTarget, keyOfTarget, type TokenTarget } from "../oauth/targets.ts"
 import type { Epoch, Generation } from "../refresh/types.ts"
 
@@ -78,6 +79,8 @@ export interface CurrentToken {
   readonly halfLifeMs?: number | undefined
   /** True if the server is known to revoke this token when it issues the next one. */
   readonly hasOneToken?: boolean | undefined
+  /** What a second login does to this one, if the server's metadata has shown that. */
+  readonly secondLogin?: SecondLoginRisk | undefined
   /** The early refresh may begin this long before the expiry, in ms. Absent if that isn't known. */
   readonly earlyRefreshMs?: number | undefined
   /** Until when this token won't be replaced. Absent if it may be replaced at any time. */

@@ -2,6 +2,7 @@
  * The token endpoint in three steps that can run in three processes: prepare, exchange, interpret.
  */
 
+import type { KnownServer } from "../oauth/servers/known-server.ts"
 import type { TokenTarget } from "../oauth/targets.ts"
 import type {
   CauseCode,
@@ -111,10 +112,8 @@ export interface TokenEndpoint {
    * @returns an exchange that tells the time, or null.
    */
   requestTime?(timeoutMs: number, format?: RequestFormat): Promise<Exchange | null>
-  /**
-   * True if `prepare` has recognised a server at which a refresh revokes the previous access token.
-   */
-  hasOneToken?(): boolean
+  /** Returns the server that `prepare` has recognised, or null. */
+  knownServer?(): KnownServer | null
   /**
    * Judges a recorded exchange. The result depends only on the record. Never rejects.
    *

@@ -7,7 +7,7 @@
  */
 
 import type { GrantFinding } from "../oauth/grant-finding.ts"
-import type { KnownServer } from "../oauth/servers/known-server.ts"
+import type { SecondLoginEffect } from "../oauth/servers/known-server.ts"
 import type { LoginSpan } from "./login-history.ts"
 
 /** A login that was unused for longer than this may simply have expired. In ms. */
@@ -70,7 +70,10 @@ export interface StandbyAssessment {
 
 /** @param devices how many members could have a standby login. */
 export function assessStandbyRisk(
-  server: Pick<KnownServer, "loginsMax" | "secondLogin"> | null,
+  server: {
+    readonly loginsMax?: number
+    readonly secondLogin?: SecondLoginEffect | undefined
+  } | null,
   finding: GrantFinding["type"] | null,
   devices: number,
 ): StandbyAssessment {

@@ -21,6 +21,7 @@ import type { PlaceholdersByDevice } from "../../core/ports/shared-programs.ts"
 import type { ClusterState, Generation, Lineage } from "../../core/refresh/types.ts"
 import { isGrantFinding } from "../../core/oauth/grant-finding.ts"
 import { PAIR_BYTES_MAX } from "../../core/oauth/answers/tokens.ts"
+import { asSecondLoginRisk, type SecondLoginRisk } from "../../core/oauth/servers/known-server.ts"
 import { isClientIdentity } from "../../core/oauth/provider.ts"
 import { encodeState } from "../../io/wire/entries.ts"
 import { SNAPSHOT_BYTES_MAX } from "../../io/wire/schemas.ts"
@@ -53,6 +54,8 @@ export interface LoginFacts extends LoginNotes {
   readonly refreshesLate?: boolean | undefined
   /** True if the server's metadata has shown that a refresh revokes the previous access token. */
   readonly hasOneToken?: boolean | undefined
+  /** See `CurrentToken.secondLogin`. 0.14.2 leaves it out. */
+  readonly secondLogin?: SecondLoginRisk | undefined
   /** The additional fields in the newest response of the server that had any. */
   readonly serverFields?: ServerFields | undefined
   /** What the devices tell each other about their programs. */
@@ -126,6 +129,7 @@ export function serializeAccessBox(
     given: given.length > 0 ? given : undefined,
     refreshesLate: refreshesLate === true || undefined,
     hasOneToken: facts.hasOneToken === true || undefined,
+    secondLogin: facts.secondLogin,
     serverFields,
     request,
     finding,
@@ -151,6 +155,7 @@ export function readAccessBox(text: string): AccessBox | null {
     value ?? {}
   const { client, hasOneToken, idTokenEndsAtMs, importedScope } = value ?? {}
   const serverFields = serverFieldsIn({ ...value?.serverFields })
+  const secondLogin = asSecondLoginRisk(value?.secondLogin)
   if (typeof accessToken !== "string" || typeof tokenType !== "string") return null
   return {
     accessToken,
@@ -175,6 +180,7 @@ export function readAccessBox(text: string): AccessBox | null {
     ...(typeof lostScope === "string" && { lostScope }),
     ...(refreshesLate === true && { refreshesLate }),
     ...(hasOneToken === true && { hasOneToken }),
+    ...(secondLogin !== undefined && { secondLogin }),
   }
 }
 
@@ -212,6 +218,7 @@ export function newFacts(login: LoginTokens, programs?: PlaceholdersByDevice): L
     dpopKey,
     client,
     hasOneToken,
+    secondLogin: login.secondLogin,
     importedScope,
     account,
     target,

@@ -11,6 +11,7 @@ import {
 } from "../../core/base/errors.ts"
 import { withLifetime, readTokenImport } from "../../core/oauth/import.ts"
 import { readTokens } from "../../core/oauth/answers/tokens.ts"
+import { asSecondLoginRisk } from "../../core/oauth/servers/known-server.ts"
 import type { ReplayPolicy } from "../../core/oauth/types.ts"
 import { certainReplayPolicy, type KnownProvider } from "../../core/oauth/provider.ts"
 import { TIMER_MS_MAX } from "../../core/base/wait.ts"
@@ -206,6 +207,7 @@ class LoginAttempt {
       clockOffsetMs,
       ...asks,
       ...(known?.hasOneToken === true && { hasOneToken: true }),
+      secondLogin: asSecondLoginRisk(known?.secondLogin),
       isOwn: true,
     }
     let isRevocable = true

@@ -127,6 +127,7 @@ export async function logInStandby(
     assertSecondLoginAllowed(serverOfSettings(provider.settings))
     const format = withFormat(loginParameters, provider.format)?.format
     const found = await serverOf(dependencies, { ...provider, format }, ended)
+    assertSecondLoginAllowed(found.known)
     if (shared.isLoggedOut === true) await endEarlierLogin(dependencies.coordinator, ended)
     const scope = standbyScope(shared, found.scope)
     return {

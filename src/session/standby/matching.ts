@@ -110,8 +110,7 @@ const USE_WITNESS = "open another device, and add a storage witness so that each
 /** @throws QuorateError `LOGIN_FAILED` if a standby login is known to revoke the shared one. */
 export function assertSecondLoginAllowed(known: KnownServer | null): void {
   if (known?.secondLogin !== "evicts") return
-  const name = known.offer?.name ?? known.name
-  const message = `${name} allows one login per account, so a standby login would revoke the shared login`
+  const message = `${known.name} allows one login per account, so a standby login would revoke the shared login`
   throw refusedError("LOGIN_FAILED", message, USE_WITNESS)
 }
 

@@ -117,10 +117,11 @@ export class Observer {
 
   #verdict({ members }: ClusterStatus): StandbyAssessment {
     const { shared } = this.#options
-    const settings = shared.token()?.client ?? shared.provider()
+    const token = shared.token()
+    const settings = token?.client ?? shared.provider()
     const devices = members.filter(({ capability }) => capability === "full").length
     return assessStandbyRisk(
-      settings && serverOfSettings(settings),
+      (settings && serverOfSettings(settings)) ?? token,
       this.#parts.standby.finding,
       devices,
     )

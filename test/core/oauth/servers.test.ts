@@ -11,11 +11,15 @@ test.each([
   ["https://Accounts.Google.com/", "Google"],
   ["https://accounts.google.com.example", undefined],
   ["https://login.microsoftonline.com/common/v2.0", "Microsoft Entra ID"],
+  ["https://login.microsoftonline.us/common/v2.0", "Microsoft Entra ID"],
+  ["https://login.partner.microsoftonline.cn/common/v2.0", "Microsoft Entra ID"],
+  ["https://issuer-cognito-idp.eu-west-1.amazonaws.com/pool", "Amazon Cognito"],
   ["https://me.eu.auth0.com", "Auth0"],
   ["https://notauth0.com", undefined],
   ["https://id.example/auth/realms/main", "Keycloak"],
   ["http://127.0.0.1:8080/realms/main/protocol/openid-connect/token", "Keycloak"],
   ["https://abc.supabase.co/auth/v1", "Supabase Auth"],
+  ["https://abc.supabase.co/functions/v1/oauth", undefined],
   ["https://slack.com", "Slack"],
   ["https://github.com@as.example/login/oauth", undefined],
   ["no address", undefined],
@@ -43,6 +47,7 @@ test.each([
     "LemonLDAP::NG",
     { introspection_endpoint: `${AT}/oauth2/introspect`, jwks_uri: `${AT}/oauth2/jwks` },
   ],
+  [undefined, { jwks_uri: `${AT}/keys`, device_authorization_endpoint: `${AT}/device/code` }],
   [undefined, { jwks_uri: `${AT}/jwks`, token_endpoint: `${AT}/token/` }],
 ])("%s is known at any address by its metadata", (name, metadata) => {
   expect(findServer(AT, { issuer: AT, ...metadata })?.name).toBe(name)

@@ -52,22 +52,27 @@ export const CODE_HOSTS: readonly KnownServer[] = [
     read: "2026-12-21",
   },
   {
-    name: "Gitea",
+    // Their metadata is alike, and doesn't show the setting.
+    name: "Gitea, Forgejo",
     host: /^gitea\.com$/,
+    looks: { jwks_uri: /\/login\/oauth\/keys$/, token_endpoint: /\/login\/oauth\/access_token$/ },
     clientAuthentication: ["none", "client_secret_post"],
-    policyAdvice: "multi-use unless the operator invalidates refresh tokens",
+    policyAdvice:
+      "reject if INVALIDATE_REFRESH_TOKENS is set, which is the default only in Forgejo, otherwise multi-use",
     secondLogin: "may-evict",
-    from: ["go-gitea/gitea modules/setting/oauth2.go, services/oauth2_provider/access_token.go"],
+    from: [
+      "go-gitea/gitea modules/setting/oauth2.go, services/oauth2_provider/access_token.go",
+      "go-gitea/gitea templates/user/auth/oidc_wellknown.tmpl",
+    ],
     read: "2026-12-21",
   },
   {
-    name: "Forgejo, Codeberg",
+    name: "Codeberg",
     host: /^codeberg\.org$/,
     clientAuthentication: ["none", "client_secret_post"],
     policyAdvice: "reject, because Forgejo invalidates a used refresh token by default",
     secondLogin: "evicts",
     offer: {
-      name: "Codeberg",
       issuer: "https://codeberg.org",
       page: "https://codeberg.org/user/settings/applications",
       choose: 'an OAuth2 application that is not a "confidential client"',

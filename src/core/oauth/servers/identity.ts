@@ -37,7 +37,7 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
   },
   {
     name: "Microsoft Entra ID",
-    host: /^(?:login\.microsoftonline\.com|sts\.windows\.net)$/,
+    host: /^(?:login\.(?:microsoftonline\.(?:com|us)|partner\.microsoftonline\.cn)|sts\.windows\.net)$/,
     scope: "openid offline_access",
     hasEndpointAsAudience: true,
     repeatsScope: true,
@@ -53,6 +53,7 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
     },
     from: [
       `${ENTRA}/v2-oauth2-auth-code-flow.md`,
+      `${ENTRA}/authentication-national-cloud.md`,
       `${ENTRA}/refresh-tokens.md: old ones are not revoked when used`,
       `${ENTRA}/reply-url.md: its page refuses http://127.0.0.1`,
       "learn.microsoft.com 'Microsoft identity platform application authentication certificate credentials'",
@@ -120,7 +121,8 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
     name: "Keycloak",
     host: /./,
     path: /^(?:\/auth)?\/realms\/[^/]+/,
-    policyAdvice: "strict if the realm revokes used refresh tokens, otherwise multi-use",
+    policyAdvice:
+      "strict if the realm or the client revokes used refresh tokens, otherwise multi-use",
     secondLogin: "shares-grant",
     offer: {
       issuer: "*",
@@ -130,7 +132,7 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
       scope: "openid offline_access",
     },
     from: [
-      "keycloak/keycloak TokenManager.java",
+      "keycloak/keycloak TokenManager.java, and 51798: a client may override the realm",
       "keycloak/keycloak docs/documentation/server_admin: con-basic-settings.adoc, offline.adoc",
       "keycloak/keycloak TokenRevocationEndpoint.java, issues 14122 and 29966",
     ],
@@ -138,13 +140,13 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
   },
   {
     name: "Amazon Cognito",
-    host: /^cognito-idp\.[a-z0-9-]+\.amazonaws\.com$/,
+    host: /^(?:issuer-)?cognito-idp\.[a-z0-9-]+\.amazonaws\.com$/,
     policyAdvice:
       "grace:SECONDS with the client's retry grace period if refresh tokens rotate, otherwise multi-use",
     endsOneLogin: true,
     secondLogin: "independent",
     from: [
-      "docs.aws.amazon.com API_RefreshTokenRotationType",
+      "docs.aws.amazon.com API_RefreshTokenRotationType, API_IssuerConfigurationType",
       "docs.aws.amazon.com 'Revoking tokens'",
     ],
     read: "2026-12-21",
@@ -152,6 +154,8 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
   {
     name: "Supabase Auth",
     host: /(?:^|\.)supabase\.co$/,
+    // Projects run their own authorization servers as Edge Functions.
+    path: /^(?!\/functions\/)/,
     replayPolicy: "confirm",
     fixedRedirect: true,
     secondLogin: "may-evict",
@@ -221,6 +225,18 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
     fixedRedirect: true,
     from: ["LemonLDAP::NG Portal/Issuer/OpenIDConnect.pm"],
     read: "2026-12-21",
+  },
+  {
+    name: "Dex",
+    looks: {
+      authorization_endpoint: /\/auth$/,
+      device_authorization_endpoint: /\/device\/code$/,
+      jwks_uri: /\/keys$/,
+      scopes_supported: /\bgroups\b/,
+    },
+    secondLogin: "evicts",
+    from: ["dexidp/dex server/handlers.go: its metadata, and one refresh token for each client"],
+    read: "2027-01-05",
   },
   {
     name: "WorkOS",

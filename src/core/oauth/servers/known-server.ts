@@ -28,6 +28,13 @@ export interface Endpoints {
  */
 export type SecondLoginEffect = "independent" | "shares-grant" | "may-evict" | "evicts"
 
+/** The effects that can cost the first login. */
+export type SecondLoginRisk = Extract<SecondLoginEffect, "evicts" | "may-evict">
+
+export function asSecondLoginRisk(effect: unknown): SecondLoginRisk | undefined {
+  return effect === "evicts" || effect === "may-evict" ? effect : undefined
+}
+
 export interface KnownServer {
   readonly name: string
   /**

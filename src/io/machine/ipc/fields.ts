@@ -8,7 +8,7 @@ import { isLoginRequest, type LoginRequest } from "../../../core/oauth/login-req
 import { type ServerFields, serverFieldsIn } from "../../../core/oauth/answers/server-fields.ts"
 import { isJsonObject } from "../../../core/oauth/json.ts"
 import { isClientKey, isSigningKey } from "../../../core/oauth/signing-key.ts"
-import type { Endpoints } from "../../../core/oauth/servers/known-server.ts"
+import { asSecondLoginRisk, type Endpoints } from "../../../core/oauth/servers/known-server.ts"
 import type { TokenTarget } from "../../../core/oauth/targets.ts"
 import type {
   ClientKey,
@@ -134,6 +134,7 @@ export const loginTokens: Check<LoginTokens> = shape({
   request: maybe(checkFromPredicate<LoginRequest>(isLoginRequest)),
   importedScope: maybe(scopeText),
   hasOneToken: maybe(flag),
+  secondLogin: asSecondLoginRisk,
   after: maybe(count),
   isRepeated: maybe(flag),
 })
@@ -213,6 +214,7 @@ export const token: Check<CurrentToken> = shape({
   refused: maybe(listOf(shape<RefusedTarget>({ target: tokenTargetCheck, cause: shortText }))),
   serverFields,
   hasOneToken: maybe(flag),
+  secondLogin: asSecondLoginRisk,
   earlyRefreshMs: maybe(finite),
   // Leaves out these fields, because an IPC client reads them in the status or in the profile.
   account: () => undefined,
