@@ -112,6 +112,8 @@ export interface TokenEndpoint {
    * @returns an exchange that tells the time, or null.
    */
   requestTime?(timeoutMs: number, format?: RequestFormat): Promise<Exchange | null>
+  /** Saves `LoginTokens.metadata` for later requests. Never throws. */
+  adoptMetadata?(text: string): void
   /** Returns the server that `prepare` has recognised, or null. */
   knownServer?(): KnownServer | null
   /**

@@ -53,6 +53,8 @@ export async function reclassifyIfEndpointAbsent(
   const change = await metadata.changeSince(issuer, startedAtMs, isNotFound && isLongWait, format)
   if (change === "moved" && (isRefusal || (isPage && (isNotFound || ELSEWHERE.includes(status)))))
     return unused("endpoint_moved")
+  // The endpoint may have moved long ago, so its rejection must not end the login.
+  if (change === "unconfirmed" && outcome.type === "rejected") return unused(causeOfStatus(503))
   const isRestarting = change === "missing" && isNotFound && Date.now() - finishedAtMs < RECENT_MS
   if (!isRestarting || !isLongWait || (isPage && isNginxPage(exchange))) return outcome
   return unused(causeOfStatus(status))

@@ -2,6 +2,7 @@
  * Remembers the metadata of authorization servers for a day, so that a refresh needn't ask first
  * where to go. If the server moves its token endpoint during that day, the old one may reject every
  * refresh. So after a rejection the metadata is fetched again before the rejection counts.
+ * While the document is unavailable, the saved one serves for up to 30 days.
  */
 
 import type { AuthorizationServer } from "oauth4webapi"
@@ -22,14 +23,20 @@ export interface MetadataStore {
   write(text: string): void
 }
 
-interface CachedMetadata {
+export interface CachedMetadata {
   readonly metadata: ServerMetadata
   readonly foundAtMs: number
   /** When the token endpoint was found to have changed. 0 if it never was. */
   readonly movedAtMs: number
+  /** When the document was last found to be unavailable. Absent if it has been fetched since. */
+  readonly missedAtMs?: number
 }
 
 const DAY_MS = 24 * 3_600_000
+/** Metadata of up to this age is used while the document is unavailable. */
+const FALLBACK_MS = 30 * DAY_MS
+/** One refresh asks for the metadata several times, and must not wait for a timeout each time. */
+const RETRY_MS = 60_000
 /**
  * Metadata that was younger than this when a refresh was sent isn't fetched again after a
  * rejection.
@@ -59,6 +66,15 @@ export class MetadataCache {
     return isUsable(found) ? found.metadata : (await this.#fetch(issuer, found, format)).metadata
   }
 
+  /** Takes over the metadata that a login has fetched. @param text see {@link metadataText}. */
+  adopt(text: string): void {
+    const { asked } = asObjectOrEmpty(parseJson(text))
+    const found = typeof asked === "string" ? this.#parse(asked, () => text) : null
+    if (typeof asked !== "string" || found === null) return
+    this.#found.set(asked, Promise.resolve(found))
+    this.#keep(asked, found)
+  }
+
   #first(issuer: string, format: RequestFormat | undefined): Promise<CachedMetadata> {
     const stored = this.#stored(issuer)
     if (stored === null || !isUsable(stored)) return this.#fetch(issuer, stored, format)
@@ -69,8 +85,9 @@ export class MetadataCache {
 
   /**
    * Finds out what has happened to the token endpoint since a refresh was sent there. `missing`
-   * means that the server's address responds, but no longer has the metadata either. Null means
-   * that nothing has changed, or that it is unknown.
+   * means that the server's address responds, but no longer has the metadata either.
+   * `unconfirmed` means that the refresh relied on outdated metadata, and the document is still
+   * unavailable. Null means that nothing has changed, or that it is unknown.
    *
    * @param isUrgent true to fetch the metadata again even if it was fresh when the refresh was
    *   sent.
@@ -80,15 +97,18 @@ export class MetadataCache {
     sentAtMs: number,
     isUrgent: boolean,
     format?: RequestFormat,
-  ): Promise<"moved" | "missing" | null> {
+  ): Promise<"moved" | "missing" | "unconfirmed" | null> {
     const found = (await this.#found.get(issuer)?.catch(() => null)) ?? this.#stored(issuer)
     if (found === null) return null
     if (found.movedAtMs > sentAtMs) return "moved"
     if (!isUrgent && sentAtMs - found.foundAtMs < FRESH_MS) return null
+    const unknown = sentAtMs - found.foundAtMs > DAY_MS ? "unconfirmed" : null
     try {
-      return (await this.#fetch(issuer, found, format)).movedAtMs > sentAtMs ? "moved" : null
+      const { missedAtMs, movedAtMs } = await this.#fetch(issuer, found, format)
+      if (missedAtMs !== undefined) return unknown
+      return movedAtMs > sentAtMs ? "moved" : null
     } catch (error) {
-      return isQuorateError(error) && error.statusCause === "no_metadata" ? "missing" : null
+      return isQuorateError(error) && error.statusCause === "no_metadata" ? "missing" : unknown
     }
   }
 
@@ -97,8 +117,15 @@ export class MetadataCache {
     before: CachedMetadata | null,
     format: RequestFormat | undefined,
   ): Promise<CachedMetadata> {
-    const fetched = discover(issuer, { format }).then((metadata) => {
+    // The clock may have been set back.
+    const isRecent = before !== null && Math.abs(Date.now() - before.foundAtMs) < FALLBACK_MS
+    const saved = isRecent ? before.metadata : undefined
+    const fetched = discover(issuer, { format, saved }).then((metadata): CachedMetadata => {
       const foundAtMs = Date.now()
+      if (metadata === before?.metadata) {
+        this.#log?.debug?.("the server's metadata is unavailable; using the saved one")
+        return { ...before, missedAtMs: foundAtMs }
+      }
       const isMoved = before !== null && before.metadata.tokenEndpoint !== metadata.tokenEndpoint
       const found = {
         metadata,
@@ -117,9 +144,8 @@ export class MetadataCache {
     return fetched
   }
 
-  #keep(asked: string, { foundAtMs, metadata, movedAtMs }: CachedMetadata): void {
-    const { issuer, server } = metadata
-    const text = JSON.stringify({ asked, issuer, server, foundAtMs, movedAtMs })
+  #keep(asked: string, found: CachedMetadata): void {
+    const text = metadataText(asked, found)
     if (text.length > TEXT_LENGTH_MAX) return
     try {
       this.#store?.write(text)
@@ -129,12 +155,15 @@ export class MetadataCache {
     }
   }
 
-  /**
-   * Returns what the profile has for this issuer. It is checked as if the server had just sent it.
-   */
+  /** Returns what the profile has for this issuer. */
   #stored(asked: string): CachedMetadata | null {
+    return this.#parse(asked, () => this.#store?.read() ?? "")
+  }
+
+  /** The metadata is checked as if the server had just sent it. */
+  #parse(asked: string, read: () => string): CachedMetadata | null {
     try {
-      const kept = asObjectOrEmpty(parseJson(this.#store?.read() ?? ""))
+      const kept = asObjectOrEmpty(parseJson(read()))
       const { foundAtMs, issuer, movedAtMs, server: document } = kept
       if (kept["asked"] !== asked || !isJsonObject(document)) return null
       if (typeof issuer !== "string" || typeof foundAtMs !== "number") return null
@@ -148,7 +177,17 @@ export class MetadataCache {
   }
 }
 
-function isUsable({ foundAtMs }: CachedMetadata): boolean {
-  const ageMs = Date.now() - foundAtMs
-  return ageMs >= 0 && ageMs < DAY_MS
+/** Returns the form in which metadata is stored. @param asked the issuer in the settings. */
+export function metadataText(
+  asked: string,
+  { foundAtMs, metadata, movedAtMs }: CachedMetadata,
+): string {
+  const { issuer, server } = metadata
+  return JSON.stringify({ asked, issuer, server, foundAtMs, movedAtMs })
+}
+
+function isUsable({ foundAtMs, missedAtMs = -Infinity }: CachedMetadata): boolean {
+  const isWithin = (atMs: number, ms: number): boolean =>
+    Date.now() >= atMs && Date.now() < atMs + ms
+  return isWithin(foundAtMs, DAY_MS) || isWithin(missedAtMs, RETRY_MS)
 }

@@ -39,6 +39,8 @@ interface MetadataOptions extends Partial<DocumentOptions> {
    * anyway.
    */
   readonly mayBeRenamed?: boolean | undefined
+  /** Returned if the document can't be had for now, unless one names another issuer. */
+  readonly saved?: ServerMetadata | undefined
 }
 
 /** The endpoints that quorate uses, checked. */
@@ -71,14 +73,18 @@ export async function discover(
   }
   const known = (options.known ?? findServer)(issuer)
   const causes: unknown[] = []
+  const failures: unknown[] = []
   for (const format of formatsFor("metadata", options.format)) {
     try {
-      return await findMetadata(issuer, known, { ...options, format })
+      return await findMetadata(issuer, known, { ...options, format }, failures)
     } catch (error) {
       causes.push(error)
       if (UNREACHED.test(errorCodeFor(error))) break
     }
   }
+  const isWrong = failures.some((error) => error instanceof QuorateError)
+  if (options.saved && !isWrong && failures.map(errorCodeFor).some(isUnavailable))
+    return options.saved
   const token = options.endpoints?.token ?? known?.endpoints?.token
   if (token !== undefined && causes.map(errorCodeFor).some(meansNoMetadata))
     return checkMetadata(issuer, { issuer }, known, options.endpoints)
@@ -91,11 +97,17 @@ export async function discover(
   throw discoveryFailed(issuer, code, withConnectionHint(hint, code))
 }
 
-/** Tries each address of the document. @throws the error that says most. */
+/**
+ * Tries each address of the document.
+ *
+ * @param failures gets the error of each address.
+ * @throws the error that says most.
+ */
 async function findMetadata(
   issuer: string,
   known: KnownServer | null,
   options: MetadataOptions,
+  failures: unknown[],
 ): Promise<ServerMetadata> {
   const { format, seen, timeoutMs = TIMEOUT_MS } = options
   let cause: unknown = null
@@ -111,6 +123,7 @@ async function findMetadata(
         throw otherIssuer(issuer, own)
       return await discover(own, { ...options, format: undefined, mayBeRenamed: false })
     } catch (error) {
+      failures.push(error)
       // Keep the first error that isn't about a missing document, because it says more.
       if (cause === null || MISSING.test(errorCodeFor(cause))) cause = error
       // After a time-out, the next document would take just as long.
@@ -129,6 +142,11 @@ const HINT =
 /** A server behind a proxy that terminates TLS may not know that its public address has https. */
 export const INSECURE_METADATA_HINT =
   "Codes and tokens need https. The server's administrator has to set its public URL, or let it trust its reverse proxy's forwarded headers."
+
+/** True after a failed connection, a timeout, a 429 or a 5xx. */
+function isUnavailable(code: string): boolean {
+  return UNREACHED.test(code) || code.endsWith("TIMEOUT") || isOutage(code)
+}
 
 /**
  * True if the server answered but has no metadata. An error of oauth4webapi (`OAUTH_...`) means

@@ -96,6 +96,7 @@ function routingEndpoint(
     tryConnection: async (signal) => ofCurrent?.tryConnection?.(signal, currentFormat()) ?? null,
     probe: async (signal) => ofCurrent?.probe?.(signal, currentFormat()) ?? null,
     requestTime: async (timeoutMs) => ofCurrent?.requestTime?.(timeoutMs, currentFormat()) ?? null,
+    adoptMetadata: (text) => ofCurrent?.adoptMetadata?.(text),
     knownServer: () => ofCurrent?.knownServer?.() ?? null,
     interpret: (exchange) => judge.interpret(exchange, currentFormat()),
   }

@@ -208,6 +208,7 @@ class LoginAttempt {
       ...asks,
       ...(known?.hasOneToken === true && { hasOneToken: true }),
       secondLogin: asSecondLoginRisk(known?.secondLogin),
+      metadata: at.metadata,
       isOwn: true,
     }
     let isRevocable = true

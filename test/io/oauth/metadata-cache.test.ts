@@ -18,8 +18,12 @@ const NOW_MS = 1_800_000_000_000
 
 /** A server whose token endpoint may move. */
 async function server() {
-  const state = { asked: 0, path: "/token", status: 200 }
+  const state = { asked: 0, path: "/token", status: 200, otherIssuer: "" }
   const http = createServer((request, response) => {
+    if (request.url === "/.well-known/openid-configuration" && state.otherIssuer !== "")
+      return response
+        .writeHead(200, { "content-type": "application/json" })
+        .end(JSON.stringify({ issuer: state.otherIssuer }))
     if (request.url !== "/.well-known/oauth-authorization-server")
       return response.writeHead(404).end()
     state.asked += 1
@@ -30,7 +34,7 @@ async function server() {
   await new Promise<void>((resolve) => http.listen(0, "127.0.0.1", resolve))
   onTestFinished(() => void http.close())
   const issuer = `http://127.0.0.1:${(http.address() as AddressInfo).port}`
-  return { issuer, state }
+  return { http, issuer, state }
 }
 
 /**
@@ -183,4 +187,79 @@ test("if the token endpoint's host is gone, the next request goes to the new add
   await endpoint.interpret({ ...refusedAt(laterMs), response: null, failure })
 
   expect((await endpoint.prepare("token")).url).toBe(`${issuer}/v2/token`)
+})
+
+const DAY_MS = 24 * HOUR_MS
+
+test.each([
+  [503, 29, true],
+  [500, 2, true],
+  [429, 2, true],
+  [503, 31, false],
+  [404, 2, false],
+  [403, 2, false],
+])("after a %i, metadata of %i days is used: %s", async (status, days, isUsed) => {
+  const { issuer, state } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  state.status = status
+  // A use of the saved metadata doesn't make it younger.
+  await at(NOW_MS + (days - 0.5) * DAY_MS)
+    .get(issuer)
+    .catch(() => {})
+
+  const found = await at(NOW_MS + days * DAY_MS)
+    .get(issuer)
+    .catch(() => null)
+
+  expect(found?.tokenEndpoint).toBe(isUsed ? `${issuer}/token` : undefined)
+})
+
+test("the saved metadata is used after a failed connection", async () => {
+  const { http, issuer } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  http.close()
+  http.closeAllConnections()
+
+  expect((await at(NOW_MS + 2 * DAY_MS).get(issuer)).tokenEndpoint).toBe(`${issuer}/token`)
+})
+
+test("an unavailable document is asked for once a minute", async () => {
+  const { issuer, state } = await server()
+  const cache = profile().at(NOW_MS)
+  await cache.get(issuer)
+  state.status = 503
+
+  for (const seconds of [0, 1, 59, 61]) {
+    vi.setSystemTime(NOW_MS + 2 * DAY_MS + seconds * 1_000)
+    await cache.get(issuer)
+  }
+
+  expect(state.asked).toBe(3)
+})
+
+test("a document that names another issuer counts, even if the other address fails", async () => {
+  const { issuer, state } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  Object.assign(state, { status: 503, otherIssuer: "https://other.example" })
+
+  await expect(at(NOW_MS + 2 * DAY_MS).get(issuer)).rejects.toMatchObject({
+    code: "DISCOVERY_FAILED",
+  })
+})
+
+test("a rejection after a refresh with outdated metadata counts only once the document is back", async () => {
+  const { issuer, state } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  state.status = 503
+  const settings = settingsOf({ issuer, clientId: "c" })
+  const laterMs = NOW_MS + 2 * DAY_MS
+  const endpoint = tokenEndpoint({ settings, clientSecret: null, metadata: at(laterMs + 100) })
+
+  expect(await endpoint.interpret(refusedAt(laterMs))).toMatchObject({ type: "retry-later" })
+  state.status = 200
+  expect(await endpoint.interpret(refusedAt(laterMs))).toMatchObject({ type: "rejected" })
 })

@@ -135,6 +135,7 @@ export const loginTokens: Check<LoginTokens> = shape({
   importedScope: maybe(scopeText),
   hasOneToken: maybe(flag),
   secondLogin: asSecondLoginRisk,
+  metadata: maybe(longText),
   after: maybe(count),
   isRepeated: maybe(flag),
 })

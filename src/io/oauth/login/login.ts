@@ -17,13 +17,14 @@ import { expectedIdTokenIssuer, issuerInIdToken, looksLikeEntra } from "../issue
 import { endpointsToMetadata } from "../known-endpoints.ts"
 import { unverifiedJwtClaims } from "../../../core/oauth/answers/lifetime.ts"
 import type { KnownProvider } from "../../../core/oauth/provider.ts"
-import type { KnownServer } from "../../../core/oauth/servers/known-server.ts"
+import type { Endpoints, KnownServer } from "../../../core/oauth/servers/known-server.ts"
 import { findServer } from "../../../core/oauth/servers/find.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 import type { RefreshParameters, ProviderSettings } from "../../../core/oauth/types.ts"
 import { type AskedLogin, flowHint, sentences } from "./hints.ts"
 import { send, createDpopSender, createFormatSender, peekJsonBody } from "./request.ts"
-import { discoverForLogin, INSECURE_METADATA_HINT } from "../metadata.ts"
+import { discoverForLogin, INSECURE_METADATA_HINT, type ServerMetadata } from "../metadata.ts"
+import { metadataText } from "../metadata-cache.ts"
 import { clockOffsetFromResponse } from "../probe.ts"
 import { isEndpointAllowedForIssuer } from "../../http/target.ts"
 import { createClientAuth } from "../token-endpoint.ts"
@@ -31,6 +32,8 @@ import { createClientAuth } from "../token-endpoint.ts"
 export interface LoginServer extends AskedLogin {
   readonly authentication: ClientAuth
   readonly known: KnownServer | null
+  /** See `LoginTokens.metadata`. */
+  readonly metadata?: string | undefined
   /** False for the few servers that reject a login with PKCE (RFC 7636). */
   readonly hasPkce: boolean
   /** True if an ID token may name a tenant in place of the metadata's issuer (`issuer.ts`). */
@@ -90,15 +93,18 @@ export async function resolveLoginServer(
   if (settings.issuer === null && own.authorization === undefined && own.device === undefined) {
     throw usageError("USAGE", "the profile has a token endpoint but no issuer", OWN_LOGIN_HINT)
   }
-  const { known, server } =
-    settings.issuer === null
-      ? { known: findServer(issuer), server: { issuer, ...endpointsToMetadata(endpoints) } }
-      : await discoverForLogin(issuer, { endpoints, format })
+  const found =
+    settings.issuer === null ? null : await discoverForLogin(issuer, { endpoints, format })
+  const { known, server } = found ?? {
+    known: findServer(issuer),
+    server: { issuer, ...endpointsToMetadata(endpoints) },
+  }
   const insecure = isLoopback(new URL(issuer).hostname)
   const defaultScope = settings.scope === null ? (scopeOf(server) ?? known?.scope ?? null) : null
   return {
     server,
     known,
+    metadata: found === null ? undefined : textToSave(issuer, found, endpoints),
     hasPkce: known?.refusesPkceWithSecret !== true || clientSecret === null,
     mayNameTenant: looksLikeEntra(issuer),
     client: { client_id: clientId },
@@ -115,6 +121,16 @@ export async function resolveLoginServer(
     parameters: known?.parameters ?? {},
     request: { [allowInsecureRequests]: insecure, [customFetch]: send, signal },
   }
+}
+
+/** Longer metadata isn't passed on, so that the tokens still fit into the same IPC frame. */
+const METADATA_BYTES_MAX = 16_384
+
+/** Metadata with the user's own endpoints isn't saved, because it would outlast a change of these. */
+function textToSave(issuer: string, metadata: ServerMetadata, own: Endpoints): string | undefined {
+  if (Object.keys(endpointsToMetadata(own)).length > 0) return undefined
+  const text = metadataText(issuer, { metadata, foundAtMs: Date.now(), movedAtMs: 0 })
+  return Buffer.byteLength(text) <= METADATA_BYTES_MAX ? text : undefined
 }
 
 /** Returns the parameter that requests the scope, in the server's own spelling. */
