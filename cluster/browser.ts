@@ -19,6 +19,7 @@ const NO_OUTSIDE_TRAFFIC = [
   "--disable-background-networking",
   "--disable-component-update",
   "--disable-sync",
+  "--disable-quic",
   "--disable-features=MediaRouter,OptimizationHints,Translate",
   "--no-proxy-server",
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1",

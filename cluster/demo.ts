@@ -36,6 +36,10 @@ Shows how three members share a login while processes and connections fail.
 
   --json  print the results as JSON
   --web   inject the failures yourself, in a browser`
+const WEB_USAGE = `usage: npm run web
+
+Runs five members that share a login, and prints the address of a page on which you can kill, freeze
+and partition them. Press Ctrl-C to stop.`
 
 /** The state of the run, for a signal that ends it early. */
 interface Run {
@@ -48,7 +52,8 @@ interface Run {
 
 async function main(): Promise<number> {
   const flag = { type: "boolean", default: false } as const
-  const { json, web } = toolArguments(USAGE, { options: { json: flag, web: flag } }).values
+  const usage = process.argv.includes("--web") ? WEB_USAGE : USAGE
+  const { json, web } = toolArguments(usage, { options: { json: flag, web: flag } }).values
   if (json && web) {
     process.stderr.write(`--json and --web can't be used together\n${USAGE}\n`)
     return 2

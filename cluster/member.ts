@@ -13,14 +13,16 @@ import {
   type Answers,
   type Command,
   type Event,
+  type HeldLogins,
   machineMs,
   type Opening,
   type Request,
   type MemberReport,
 } from "./harness/protocol.ts"
+import { watchHeldLogins } from "./held-logins.ts"
 import { ownClient } from "./own-client.ts"
 import { ownGateway } from "./own-gateway.ts"
-import { raftActivity, raftTerm } from "./raft-activity.ts"
+import { raftActivity, raftPosition } from "./raft-activity.ts"
 import { detourConnections } from "./port-redirect.ts"
 import { setWallClock } from "./wall-clock.ts"
 
@@ -28,6 +30,7 @@ let session: Session | null = null
 /** The token that this application uses. A server may reject it. */
 let held: Token | null = null
 let told = ""
+let heldLogins: (() => HeldLogins) | null = null
 
 function tell(event: Event): void {
   // The channel may close before the message is sent. Then the parent has ended, and this process
@@ -44,7 +47,7 @@ function seenOf(status: ClusterStatus): MemberReport {
     stage: status.stage,
     cause: status.cause,
     role: status.role,
-    term: raftTerm() ?? undefined,
+    ...(heldLogins !== null && { raft: raftPosition(), logins: heldLogins() }),
     quorum: status.quorum,
     voters: status.members.filter(({ role }) => role === "voter").map(({ name }) => name),
     standby: status.standby,
@@ -93,6 +96,7 @@ async function sessionOf(opening: Opening): Promise<Session> {
 async function open(command: Opening): Promise<null> {
   const { detours = {}, watchMs } = command
   detourConnections(detours)
+  if (command.reportsInternals === true) heldLogins = watchHeldLogins()
   const opened = await sessionOf(command)
   session = opened
   opened.subscribe((event) => {

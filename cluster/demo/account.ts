@@ -10,6 +10,7 @@ import type { TokenResponse } from "../../src/core/oauth/types.ts"
 import type { ProviderOptions } from "../../src/session/types.ts"
 import {
   type AuthorizationServer,
+  type CommitEvent,
   startAuthorizationServer,
 } from "../authorization-server/start.ts"
 
@@ -29,7 +30,7 @@ export interface Account {
   /** Creates the shared login of the demonstration. */
   login(): Promise<{ readonly tokens: TokenResponse; readonly issuedAtMs: number }>
   /** Called when a refresh took effect at our own server, before the response is sent. */
-  onCommit: (token: number) => void
+  onCommit: (commit: CommitEvent) => void
   /** Returns null for an external server. Then the report counts what the members did. */
   counts(): Counts | null
   close(): Promise<void>
@@ -63,7 +64,7 @@ function imported(text: string, nowMs: number): { tokens: TokenResponse; issuedA
 
 async function ownAccount(): Promise<Account> {
   const server = await startAuthorizationServer({
-    onCommit: ({ token }) => account.onCommit(token),
+    onCommit: (commit) => account.onCommit(commit),
   })
   const account: Account = {
     provider: { issuer: server.issuer, clientId: server.clientId },

@@ -51,7 +51,7 @@ async function die(
   holder: Member,
 ): Promise<number> {
   let spent: number | null = null
-  world.account.onCommit = (token) => {
+  world.account.onCommit = ({ token }) => {
     spent = token
     world.cut(holder.name)
   }

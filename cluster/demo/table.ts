@@ -44,7 +44,7 @@ function cells(row: Row, nowMs: number): readonly string[] {
   const role = cut ? "partitioned" : seen.role
   const stage = seen.cause === null ? seen.stage : `${seen.stage}: ${seen.cause}`
   const shown = seen.standby === "active" ? `${seen.stage}: local fallback` : stage
-  const term = String(seen.term ?? "-")
+  const term = String(seen.raft?.term ?? "-")
   return [name, role, term, String(seen.generation), shown, timeLeft(seen, nowMs)]
 }
 

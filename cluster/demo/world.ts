@@ -76,6 +76,7 @@ export class World {
             profile,
             provider: account.provider,
             watchMs: WATCH_MS,
+            reportsInternals: true,
             detours: links.detours(name),
             device: { name, listen: links.address(name, name) },
           },
@@ -121,7 +122,7 @@ export class World {
 
   /** Returns the highest term that a running member knows. */
   term(): number {
-    return Math.max(0, ...this.members.map(({ seen }) => seen?.term ?? 0))
+    return Math.max(0, ...this.members.map(({ seen }) => seen?.raft?.term ?? 0))
   }
 
   leadership(): string {

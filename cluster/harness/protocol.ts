@@ -17,6 +17,8 @@ export interface Opening {
    * that nothing disturbs it.
    */
   readonly watchMs: number | null
+  /** Adds `raft` and `logins` to the member's reports. @defaultValue false */
+  readonly reportsInternals?: boolean
   /** @defaultValue none */
   readonly detours?: Detours
   /** The device's name and address. Absent if its profile has them already. */
@@ -109,6 +111,25 @@ export interface Request {
   readonly command: Command
 }
 
+/** A member's current term, and the last entry of its log. */
+export interface RaftPosition {
+  readonly term: number
+  readonly lastTerm: number
+  readonly lastIndex: number
+}
+
+/** One login of a member, with that login's own generation. */
+export interface HeldLogin extends Pick<ClusterStatus, "cause" | "epoch" | "generation" | "stage"> {
+  /** Milliseconds since 1970. Null if there is no token. */
+  readonly expiresAtMs: number | null
+  /** The SHA-256 of the access token, in hexadecimal. */
+  readonly hash: string | null
+  readonly isRefreshedHere: boolean
+  readonly isInDoubt: boolean
+}
+
+export type HeldLogins = Readonly<Record<"shared" | "standby", HeldLogin | null>>
+
 /** The member's own view. Other members appear by name. */
 export interface MemberReport {
   readonly id: string | null
@@ -116,7 +137,8 @@ export interface MemberReport {
   readonly cause: string | null
   readonly role: string
   /** Absent until the member has heard from another. */
-  readonly term?: number | undefined
+  readonly raft?: RaftPosition | undefined
+  readonly logins?: HeldLogins
   readonly quorum: boolean
   readonly voters?: readonly string[]
   readonly standby?: ClusterStatus["standby"]

@@ -24,7 +24,7 @@ const DEMO = join(import.meta.dirname, "../../cluster/demo.ts")
 const CALM_MS = 2_000
 const MARGIN = 12
 /** The README shows the pictures 720 px wide, so use the narrowest page that has two columns. */
-const SIZE = { width: 960, height: 1_090 }
+const SIZE = { width: 960, height: 1_300 }
 
 const USAGE = `usage: npm run pictures -- [--states | --desktop] [DIRECTORY]
 

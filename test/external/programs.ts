@@ -10,7 +10,7 @@ import { postgresTools } from "../../cluster/stores/postgres-programs.ts"
  * installs them. A library has no program, so the name of its package is in both places.
  */
 export const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  "{browser,dashboard,electron-page,tabs}": { chromium: "chromium" },
+  "{browser,dashboard,demo-page,electron-page,tabs}": { chromium: "chromium" },
   desktop: {
     Xvfb: "xvfb",
     xdotool: "xdotool",

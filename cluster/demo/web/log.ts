@@ -6,7 +6,8 @@
  * A member deletes entries when there is a newer token, so this file keeps them for a while.
  */
 
-import type { Entry, PersistedState } from "../../../src/core/raft/types.ts"
+import type { Config, Entry, PersistedState } from "../../../src/core/raft/types.ts"
+import { isBarrier } from "../../../src/core/refresh/barrier.ts"
 import type { LogEntry } from "../../../src/core/refresh/types.ts"
 import { sqliteView } from "../../../src/io/storage/sqlite.ts"
 import { decodeEntryWithoutSignature } from "../../../src/io/wire/signed.ts"
@@ -16,15 +17,20 @@ const LINES_MAX = 24
 
 export class DashboardLog {
   readonly #disks: ReadonlyMap<string, string>
+  readonly #nameOf: (id: string) => string | null
   readonly #lines = new Map<string, Line>()
 
   /** @param disks the `state.db` of each member. */
-  constructor(disks: ReadonlyMap<string, string>) {
+  constructor(disks: ReadonlyMap<string, string>, nameOf: (id: string) => string | null) {
     this.#disks = disks
+    this.#nameOf = nameOf
   }
 
   get lines(): readonly Line[] {
-    return [...this.#lines.values()]
+    return [...this.#lines.values()].map((line) => ({
+      ...line,
+      who: line.who && this.#nameOf(line.who),
+    }))
   }
 
   /** Reads all disks. If a store can't be read now, its last state stays. */
@@ -38,7 +44,7 @@ export class DashboardLog {
         // The store is locked or gone: its member reports that.
       }
     }
-    for (const { entries } of found.values()) for (const entry of entries) this.#add(entry)
+    for (const disk of found.values()) this.#add(disk)
     const lines = [...this.#lines.values()]
       .toSorted((a, b) => a.index - b.index || a.term - b.term)
       .slice(-LINES_MAX)
@@ -52,9 +58,13 @@ export class DashboardLog {
     })
   }
 
-  #add(entry: Entry): void {
-    const key = keyOf(entry)
-    if (!this.#lines.has(key)) this.#lines.set(key, lineOf(entry))
+  #add({ entries, snapshot }: PersistedState): void {
+    let { config } = snapshot
+    for (const entry of entries) {
+      const key = keyOf(entry)
+      if (!this.#lines.has(key)) this.#lines.set(key, lineOf(entry, config))
+      if (entry.type === "config") config = entry.config
+    }
   }
 
   /**
@@ -101,15 +111,25 @@ function keyOf({ index, term }: Pick<Line, "index" | "term">): string {
   return `${index}.${term}`
 }
 
-function lineOf(entry: Entry): Line {
+/** @param config the configuration before the entry. */
+export function lineOf(entry: Entry, config: Config): Line {
   const { index, term, type } = entry
   const nothing = { who: null, epoch: null, generation: null, cause: null, late: false, held: null }
   const line = { index, term, ...nothing }
+  if (type === "config") return { ...line, ...changeOf(config, entry.config) }
   if (type !== "app") return { ...line, kind: type }
   return { ...line, ...contentOf(entry.data) }
 }
 
 type Content = Pick<Line, "kind"> & Partial<Pick<Line, "cause" | "epoch" | "generation" | "who">>
+
+/** An entry changes the role of one member. */
+function changeOf(before: Config, after: Config): Content {
+  const voter = after.voters.find((id) => !before.voters.includes(id))
+  if (voter !== undefined) return { kind: "voter", who: voter }
+  const learner = after.learners.find((id) => !before.learners.includes(id))
+  return learner === undefined ? { kind: "config" } : { kind: "learner", who: learner }
+}
 
 function contentOf(data: Uint8Array): Content {
   let entry: LogEntry
@@ -145,7 +165,7 @@ function contentOf(data: Uint8Array): Content {
     case "renounce":
       return { kind: entry.type, who: entry.member }
     case "logout":
-      return { kind: "logout", epoch: entry.epoch }
+      return { kind: isBarrier(entry) ? "barrier" : "logout", epoch: entry.epoch }
     case "provider":
     case "keys":
     case "level":

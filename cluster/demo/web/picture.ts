@@ -3,23 +3,74 @@
  * offers.
  */
 
-import type { DashboardState } from "../../../packages/gateway/src/dashboard/page/picture.ts"
+import type {
+  DashboardState,
+  Member,
+} from "../../../packages/gateway/src/dashboard/page/picture.ts"
 
-/** The actions by name. `who` is a member. */
+/**
+ * For this time the server repeats its response if a used refresh token is sent again, so that the
+ * user can see how a lost response is recovered. Later, reuse revokes the grant.
+ */
+export const GRACE_SECONDS = 30
+
+/** The actions, in the order of their buttons. */
+export const CLUSTER_ACTIONS = ["strike", "lose-quorum", "standby", "restore"] as const
+export const MEMBER_ACTIONS = ["kill", "cut", "freeze", "sleep", "ask", "undo"] as const
+export const SERVER_ACTIONS = ["stampede", "drop", "offline", "online", "login"] as const
+
 export type Order =
+  | { readonly do: (typeof MEMBER_ACTIONS)[number]; readonly who: string }
   | {
-      readonly do: "ask" | "cut" | "freeze" | "kill" | "sleep" | "standby" | "undo"
-      readonly who: string
+      readonly do: (typeof CLUSTER_ACTIONS | typeof SERVER_ACTIONS)[number]
+      readonly who?: undefined
     }
-  | { readonly do: "drop" | "login" | "lose-quorum" | "offline" | "online" | "stampede" }
+
+export function keyOfOrder({ do: action, who }: Order): string {
+  return who === undefined ? action : `${action} ${who}`
+}
 
 /** What the user has done to a member, until it is undone. */
 export type Harm = "asleep" | "cut" | "frozen" | "killed" | "starting"
 
+/** What the headline is about. */
+export type Situation =
+  | "ready"
+  /** There is no valid token, and nothing is in the way of a refresh. */
+  | "refreshing"
+  /** There is a quorum and no leader, and no member needs one. */
+  | "idle"
+  | "electing"
+  /** The holder of the refresh lock is absent. */
+  | "blocked"
+  | "doubt"
+  /** A refresh is wanted, but the request before a resend may still arrive. */
+  | "held"
+  | "offline"
+  /** The shared login can't be refreshed any more. */
+  | "ended"
+  /** There is no quorum. */
+  | "lost"
+  /** No member is running, but one is about to. */
+  | "starting"
+  | "down"
+
+export interface DemoMember extends Member {
+  /** True if its token is from a login that a newer one has replaced. */
+  readonly hasOldLogin: boolean
+}
+
 export interface DemoPicture extends DashboardState {
-  readonly raft: Raft
-  /** Null while there is a quorum, or if no member is running. */
-  readonly fallback: Fallback | null
+  readonly members: readonly DemoMember[]
+  readonly situation: Situation
+  /** Null if no member is running. */
+  readonly raft: Raft | null
+  /** The step on the fallback ladder. Null while there is a quorum, or if no member is running. */
+  readonly step: FallbackStep | null
+  /** The actions that aren't possible now, by {@link keyOfOrder}. */
+  readonly unavailable: readonly string[]
+  /** The actions that are in progress, likewise. */
+  readonly busy: readonly string[]
   /** Oldest first. */
   readonly log: readonly Line[]
   /** The authorization server's own counters. */
@@ -27,7 +78,8 @@ export interface DemoPicture extends DashboardState {
 }
 
 export interface Raft {
-  readonly term: number
+  /** Null until a running member has heard from another. */
+  readonly term: number | null
   readonly voters: number
   /** The size of a quorum. */
   readonly needed: number
@@ -37,13 +89,6 @@ export interface Raft {
 
 export type FallbackStep = "cached" | "backoff" | "prompt" | "local"
 
-/** The member that the page follows without a quorum, and its step on the fallback ladder. */
-export interface Fallback {
-  readonly member: string
-  readonly step: FallbackStep
-  readonly hasStandby: boolean
-}
-
 export type DemoFrame = DemoPicture & { readonly nowMs: number }
 
 /** One entry of the log. */
@@ -51,8 +96,10 @@ export interface Line {
   readonly index: number
   readonly term: number
   readonly kind:
+    | "barrier"
     | "config"
     | "keys"
+    | "learner"
     | "level"
     | "login"
     | "logout"
@@ -63,6 +110,7 @@ export interface Line {
     | "report"
     | "result"
     | "lock"
+    | "voter"
     | "vouch"
     | "renounce"
     | "admit"
@@ -80,11 +128,10 @@ export interface Line {
 
 export interface Server {
   readonly online: boolean
-  /** True if the server's next response will be lost. */
-  readonly dropping: boolean
   readonly posts: number
   readonly refreshes: number
-  readonly sentTwice: number
+  /** Resends within the grace period, which got the same response again. */
+  readonly replays: number
   readonly familiesRevoked: number
   readonly logins: number
 }

@@ -1,147 +1,94 @@
-/**
- * The page's view of the cluster, combined from the members' own views and the server's counters.
- */
+/** Turns the model into what the page shows about the cluster: its headline, picture and table. */
 
-import type { Member as Shown } from "../../../packages/gateway/src/dashboard/page/picture.ts"
-import type { ActivityLog } from "../../../packages/gateway/src/dashboard/activity-log.ts"
-import type { DashboardLog } from "./log.ts"
-import { stageTextsOf } from "../../../packages/gateway/src/dashboard/content.ts"
-import type { Member } from "../../harness/child.ts"
+import type {
+  Language,
+  Stage,
+  StageDisplayText,
+} from "../../../packages/gateway/src/dashboard/page/picture.ts"
 import type { MemberReport } from "../../harness/protocol.ts"
-import type { DemoPicture, Fallback, Raft } from "./picture.ts"
-import type { Playground } from "./playground.ts"
+import type { Model, ModelMember } from "./model.ts"
+import { obstacleTo } from "./orders.ts"
+import { textOf } from "./page/words.ts"
+import type { DemoMember, DemoPicture, Situation } from "./picture.ts"
 
-export interface Watched {
-  readonly playground: Playground
-  readonly activity: ActivityLog
-  readonly log: DashboardLog
-  /** When each token was first seen, by its expiry time. */
-  readonly lives: Map<number, number>
+type View = Omit<
+  DemoPicture,
+  "busy" | "format" | "life" | "log" | "refreshes" | "server" | "story" | "unavailable"
+>
+
+/** The stage whose colour each situation has. */
+const STAGES: Readonly<Record<Situation, Stage>> = {
+  ready: "ready",
+  refreshing: "refreshing",
+  idle: "refreshing",
+  electing: "refreshing",
+  starting: "connecting",
+  offline: "retrying",
+  blocked: "retrying",
+  doubt: "retrying",
+  held: "retrying",
+  lost: "connecting",
+  down: "connecting",
+  ended: "relogin",
 }
 
-export function pictureOf(watched: Watched): Omit<DemoPicture, "format"> {
-  const { activity, log, playground } = watched
-  const { world } = playground
-  const { refreshes, story } = activity
-  const nameOf = (id: string | null): string | null => (id === null ? null : world.nameOf(id))
-  const lines = log.lines.map((line) => ({ ...line, who: nameOf(line.who) }))
-  // A refresh may be over before anybody has looked. The log still knows who made it.
-  const refresherOf = (token: number | null): string | null =>
-    lines.findLast(({ generation, kind }) => kind === "result" && generation === token)?.who ?? null
+export function viewOf(model: Model): View {
+  const { focus, hasQuorum, holder, isOnStandby, leader, members, raft, situation, step } = model
   return {
     demo: true,
-    ...whole(watched),
-    log: lines,
-    refreshes,
-    story: story.map((news) =>
-      news.what === "refreshed" && news.who === null
-        ? { ...news, who: refresherOf(news.number) }
-        : news,
-    ),
-    server: serverOf(playground),
-  }
-}
-
-/** Shows the view of the member that knows the most, among those that can answer. */
-function whole(
-  watched: Watched,
-): Omit<DemoPicture, "demo" | "format" | "log" | "refreshes" | "server" | "story"> {
-  const { lives, playground } = watched
-  const { world } = playground
-  const members = world.members.map((one) => viewOfMember(one, watched))
-  const awake = world.members.filter((one) => playground.stateOf(one) === "up")
-  const [best] = awake.toSorted((a, b) => rank(b, watched) - rank(a, watched))
-  const seen = best?.seen ?? null
-  const { cause = "no_quorum", epoch = 0, expiresAtMs = null, standby } = seen ?? {}
-  const raft = raftOf(world.term(), awake, seen?.voters ?? members.map(({ name }) => name))
-  const hasQuorum = raft.reachable >= raft.needed
-  const stage = seen?.stage ?? "connecting"
-  const known = members.map(({ id, name, self, state }) => ({
-    id,
-    name,
-    self,
-    connected: state === "up",
-  }))
-  return {
+    situation,
+    step,
     raft,
-    fallback: hasQuorum || best === undefined ? null : fallbackOf(best),
-    stage,
-    said: stageTextsOf({ stage, cause, standby, suspects: [], members: known }),
-    nextMs: seen?.nextAttemptAtMs ?? null,
-    epoch,
-    generation: Math.max(...members.map(({ generation }) => generation ?? 0)),
-    isOnStandby: standby === "active",
-    life:
-      expiresAtMs === null ? null : { fromMs: firstSeen(lives, expiresAtMs), untilMs: expiresAtMs },
-    quorum: seen?.quorum ?? false,
-    leader: hasQuorum ? (seen?.leader ?? null) : null,
-    // A standby login has a lock of its own, which is not in the Raft log.
-    holder: standby === "active" ? null : (seen?.holder ?? null),
-    members,
-    links: world.members.flatMap(({ name, seen: own }) =>
-      (own?.peers ?? []).filter((peer) => name < peer).map((peer) => [name, peer] as const),
+    stage: STAGES[situation],
+    said: { en: headlineOf(model, "en"), zh: headlineOf(model, "zh") },
+    epoch: focus?.shared.epoch ?? 0,
+    generation: focus?.shared.generation ?? 0,
+    isOnStandby,
+    quorum: hasQuorum,
+    leader,
+    holder,
+    members: members.map((member) => viewOfMember(member, model)),
+    links: members.flatMap(({ name, seen }) =>
+      (seen?.peers ?? []).filter((peer) => name < peer).map((peer) => [name, peer] as const),
     ),
   }
 }
 
-function raftOf(term: number, awake: readonly Member[], voters: readonly string[]): Raft {
-  const reachable = awake.filter(({ name }) => voters.includes(name)).length
-  return { term, voters: voters.length, needed: Math.floor(voters.length / 2) + 1, reachable }
+function headlineOf(model: Model, language: Language): StageDisplayText {
+  const { focus, holder, members, situation, step } = model
+  const values = { ...model.raft, count: members.length, who: focus?.name ?? null, holder }
+  const text = (word: string): string => textOf(language, word, values)
+  return {
+    title: text(`title.${situation}`),
+    detail: text(`detail.${step ?? situation}`),
+    action: text(`advice.${adviceOf(model)}`),
+  }
 }
 
-function fallbackOf({ name: member, seen }: Member): Fallback {
-  const hasStandby = seen !== null && hasStandbyLogin(seen)
-  if (seen?.standby === "active") return { member, hasStandby, step: "local" }
-  if (seen?.standby === "needed") return { member, hasStandby, step: "prompt" }
-  const hasToken = (seen?.expiresAtMs ?? 0) > Date.now()
-  return { member, hasStandby, step: hasToken ? "cached" : "backoff" }
+/** Advice names only buttons that work now. */
+function adviceOf(model: Model): string {
+  const { situation } = model
+  if (situation === "ready" && obstacleTo({ do: "lose-quorum" }, model) !== null) return "down"
+  if (situation !== "lost") return situation
+  if (obstacleTo({ do: "restore" }, model) !== null) return "starting"
+  return obstacleTo({ do: "standby" }, model) === null ? "lost" : "down"
 }
 
-function hasStandbyLogin({ standby }: MemberReport): boolean {
-  return standby === "active" || standby === "ready"
-}
-
-/** Prefers a member with a quorum, then one with a standby login, then the newest tokens. */
-function rank(member: Member, { log }: Watched): number {
-  const { seen } = member
-  if (seen === null) return -1
-  const preference = seen.quorum ? 2 : Number(hasStandbyLogin(seen))
-  return preference * 1e12 + seen.epoch * 1e6 + (sharedGeneration(member, log) ?? 0)
-}
-
-/**
- * Returns a member's generation of the shared login. The generation that a member reports also
- * counts the tokens of its standby login, so in that case its Raft log decides.
- */
-function sharedGeneration({ name, seen }: Member, log: DashboardLog): number | null {
-  if (seen === null || !hasStandbyLogin(seen)) return seen?.generation ?? null
-  const newest = log.lines.findLast(
-    ({ held, kind }) => (kind === "result" || kind === "login") && held?.includes(name),
-  )
-  return newest?.generation ?? seen.generation
-}
-
-function firstSeen(lives: Map<number, number>, untilMs: number): number {
-  const key = Math.round(untilMs / 1_000)
-  const known = lives.get(key) ?? lives.get(key - 1) ?? lives.get(key + 1)
-  if (known !== undefined) return known
-  lives.clear()
-  lives.set(key, Date.now())
-  return Date.now()
-}
-
-function viewOfMember(member: Member, { log, playground }: Watched): Shown {
-  const { name, seen } = member
-  const role = seen === null ? null : seen.role
+function viewOfMember({ name, seen, state }: ModelMember, model: Model): DemoMember {
+  const { configuration, focus, nowMs } = model
+  const shared = focus === null ? null : (seen?.logins?.shared ?? null)
+  const hasOldLogin = shared !== null && shared.epoch < (focus?.shared.epoch ?? 0)
   return {
     id: name,
     name,
     self: false,
-    role: role as Shown["role"],
-    generation: sharedGeneration(member, log),
-    stage: seen === null ? null : ownStage(name, seen, Date.now()),
+    role: null,
+    ...(focus !== null && { isVoter: configuration.voters.includes(name) }),
+    generation: hasOldLogin ? null : (shared?.generation ?? null),
+    hasOldLogin,
+    stage: seen === null ? null : ownStage(name, seen, nowMs),
     isOnStandby: seen?.standby === "active",
-    state: playground.stateOf(member),
+    state,
   }
 }
 
@@ -150,26 +97,12 @@ function viewOfMember(member: Member, { log, playground }: Watched): Shown {
  * one member that would mean that it sends a request, which only the lock holder does. Null if the
  * member only waits for the holder's token.
  */
-export function ownStage(
+function ownStage(
   name: string,
   { expiresAtMs, holder, stage, standby }: MemberReport,
   nowMs: number,
-): Shown["stage"] {
+): Stage | null {
   const isSending = stage === "refreshing" || stage === "retrying"
   if (!isSending || holder === name || standby === "active") return stage
   return (expiresAtMs ?? 0) > nowMs ? "ready" : null
-}
-
-function serverOf({ isOnline, server, standbyLogins }: Playground): DemoPicture["server"] {
-  const { familiesRevoked, minted, posts, refreshes, tokensSentTwice } = server.counters()
-  const dropping = server.knobs.dropReplyAfterCommit !== 0
-  return {
-    online: isOnline,
-    dropping,
-    posts,
-    refreshes,
-    sentTwice: tokensSentTwice,
-    familiesRevoked,
-    logins: minted + standbyLogins,
-  }
 }

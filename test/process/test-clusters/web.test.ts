@@ -6,7 +6,7 @@
 import { onTestFinished, expect, test, vi } from "vitest"
 
 import { openAccount } from "../../../cluster/demo/account.ts"
-import { playInBrowser } from "../../../cluster/demo/web.ts"
+import { openDemoPage } from "../../../cluster/demo/web.ts"
 import type { DemoFrame, Order } from "../../../cluster/demo/web/picture.ts"
 
 /** Starting the members can take long on a busy machine. */
@@ -17,21 +17,10 @@ test(
   "visitors of the demonstration's page can kill the leader, lose the quorum, refresh locally and rejoin",
   { tags: "full" },
   async () => {
-    const stop = new AbortController()
-    let said = ""
     // Three members are enough for a majority without the leader, and start faster than five.
-    const ended = playInBrowser(await openAccount({}), {
-      stop: stop.signal,
-      say: (text) => (said += text),
-      names: ["laptop", "desktop", "mini"],
-    })
-    onTestFinished(async () => {
-      stop.abort()
-      await ended
-    })
-    const url = await vi.waitFor(() => new URL(/http\S+/.exec(said)?.[0] ?? ""), {
-      timeout: PATIENCE_MS,
-    })
+    const page = await openDemoPage(await openAccount({}), ["laptop", "desktop", "mini"])
+    onTestFinished(page.close)
+    const url = new URL(page.url)
     const pass = url.hash.slice(1)
     const socket = new WebSocket(`ws://${url.host}/dashboard/live`, [
       "quorate.dashboard",
@@ -68,20 +57,21 @@ test(
     const after = await seen((one) => one.generation === 2 && one.leader !== leader)
 
     expect(after.members.find(({ id }) => id === leader)?.state).toBe("killed")
-    expect(after.server).toMatchObject({ refreshes: 1, sentTwice: 0, familiesRevoked: 0 })
-    await seen((one) => one.raft.term > raft.term)
+    expect(after.server).toMatchObject({ refreshes: 1, replays: 0, familiesRevoked: 0 })
+    await seen((one) => (one.raft?.term ?? 0) > (raft?.term ?? Infinity))
 
     expect(await order({ do: "lose-quorum" })).toBe(200)
-    const lost = await seen((one) => one.fallback?.step === "backoff" && one.stage === "connecting")
+    const lost = await seen((one) => one.step === "backoff")
     expect(lost.raft).toMatchObject({ voters: 3, needed: 2, reachable: 1 })
-    const survivor = lost.fallback?.member ?? ""
-    expect(await order({ do: "standby", who: survivor })).toBe(200)
-    const local = await seen((one) => one.story.some(({ what }) => what === "local"))
-    expect(local).toMatchObject({ fallback: { step: "local" }, generation: lost.generation })
+    expect(await order({ do: "standby" })).toBe(200)
+    const local = await seen(
+      (one) => one.step === "local" && one.story.some(({ what }) => what === "local"),
+    )
+    expect(local).toMatchObject({ isOnStandby: true, generation: lost.generation })
 
     expect(await order({ do: "undo", who: leader ?? "" })).toBe(200)
     const rejoined = await seen((one) => one.story.some(({ what }) => what === "rejoined"))
     socket.close()
-    expect(rejoined.server).toMatchObject({ sentTwice: 0, familiesRevoked: 0, logins: 2 })
+    expect(rejoined.server).toMatchObject({ replays: 0, familiesRevoked: 0, logins: 2 })
   },
 )

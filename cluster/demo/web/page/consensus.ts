@@ -12,6 +12,7 @@ import type { DemoFrame, FallbackStep } from "../picture.ts"
 const STEPS: readonly FallbackStep[] = ["cached", "backoff", "prompt", "local"]
 
 export class Consensus {
+  readonly #now = byId("now")
   readonly #term = make("dd", { id: "term" })
   readonly #leader = make("dd", { id: "leader" })
   readonly #quorum = make("dd", { id: "quorum" })
@@ -24,21 +25,20 @@ export class Consensus {
     const leader = make("div", {}, make("dt", { "data-word": "raft.leader" }), this.#leader)
     const quorum = make("div", {}, this.#needed, this.#quorum)
     byId("picture").before(make("dl", { id: "raft" }, term, leader, quorum))
-    byId("now").append(this.#ladder)
+    this.#now.append(this.#ladder)
   }
 
-  show({ fallback, leader, raft: { needed, reachable, term, voters } }: DemoFrame): void {
-    const hasQuorum = reachable >= needed
-    write(this.#term, String(term))
-    write(this.#leader, (hasQuorum ? leader : null) ?? "–")
-    write(this.#needed, localizedText("raft.quorum", { needed }))
-    write(
-      this.#quorum,
-      localizedText(hasQuorum ? "raft.voters" : "raft.lost", { reachable, voters }),
-    )
-    setAttributeIfChanged(this.#quorum, "class", hasQuorum ? "" : "lost")
-    this.#ladder.hidden = fallback === null
+  show({ leader, quorum, raft, situation, step }: DemoFrame): void {
+    const text = (word: string): string =>
+      localizedText(raft === null ? "unknown" : word, { ...raft })
+    setAttributeIfChanged(this.#now, "data-situation", situation)
+    write(this.#term, String(raft?.term ?? localizedText("unknown")))
+    write(this.#leader, leader ?? text("raft.none"))
+    write(this.#needed, raft === null ? localizedText("raft.quorum") : text("raft.needed"))
+    write(this.#quorum, text(quorum ? "raft.voters" : "raft.lost"))
+    setAttributeIfChanged(this.#quorum, "class", situation === "lost" ? "lost" : "")
+    this.#ladder.hidden = step === null
     for (const [at, item] of this.#steps.entries())
-      setAttributeIfChanged(item, "aria-current", STEPS[at] === fallback?.step ? "step" : "false")
+      setAttributeIfChanged(item, "aria-current", STEPS[at] === step ? "step" : "false")
   }
 }

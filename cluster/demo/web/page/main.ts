@@ -4,15 +4,11 @@
  */
 
 import { byId, make } from "../../../../packages/gateway/src/dashboard/page/dom.ts"
-import {
-  draw,
-  requestServerAction,
-  start,
-} from "../../../../packages/gateway/src/dashboard/page/page.ts"
+import { start } from "../../../../packages/gateway/src/dashboard/page/page.ts"
 import { addTranslations } from "../../../../packages/gateway/src/dashboard/page/words.ts"
-import type { DemoFrame, Order } from "../picture.ts"
+import { CLUSTER_ACTIONS, type DemoFrame } from "../picture.ts"
+import { Buttons } from "./buttons.ts"
 import { Consensus } from "./consensus.ts"
-import { FirstStep } from "./first-step.ts"
 import { Log } from "./log.ts"
 import { HarmedMembers } from "./members.ts"
 import { ServerPanel } from "./server.ts"
@@ -24,35 +20,22 @@ function section(id: string, word: string, ...parts: readonly Node[]): HTMLEleme
 }
 
 addTranslations(WORDS)
-byId("outlook").after(make("p", { id: "about" }))
-byId("log-in").before(
-  make("button", { id: "strike", class: "main", type: "button" }),
-  make("button", { id: "outage", class: "main", type: "button" }),
-)
+const buttons = new Buttons("stage", CLUSTER_ACTIONS, (action) => ({ do: action }))
+byId("now").append(buttons.root)
 document
-  .querySelector("#members thead th")
-  ?.after(make("th", { scope: "col", class: "number", "data-word": "token" }))
-byId("rows").after(make("div", { id: "harm", role: "toolbar" }))
-const bar = make("div", { role: "toolbar", "aria-labelledby": "server-title" })
-const server = section("server", "server", make("dl"), bar)
+  .querySelector("#members [data-word=state]")
+  ?.before(make("th", { scope: "col", "data-word": "token" }))
+const server = section("server", "server")
 byId("below").append(make("div", { id: "outside" }, server, byId("refreshes")))
 const log = make("ol", { id: "log", "aria-labelledby": "agreed-title", tabindex: "0" })
 byId("side").append(section("agreed", "log", log))
 
-const act = (what: Order): void => void requestServerAction(what)
-const parts = [new FirstStep(requestServerAction), new Consensus(), new ServerPanel(act), new Log()]
-const members = new HarmedMembers(act, draw)
-const picture = byId("nodes")
-let shown: DemoFrame["members"] = []
-picture.addEventListener("click", ({ target }) => {
-  const at = [...picture.children].findIndex((node) => node.contains(target as Node))
-  if (shown[at] !== undefined) members.choose(shown[at].id)
-})
+const parts = [buttons, new Consensus(), new ServerPanel(), new Log()]
+const members = new HarmedMembers()
 start({
   members,
   show: (frame) => {
-    shown = frame.members
-    members.showIn(picture, frame)
+    members.showInPicture()
     for (const part of parts) part.show(frame as DemoFrame)
   },
 })

@@ -15,14 +15,14 @@ export interface ClusterView {
   readonly holder: string | null
   /** The life of the access token, or null if there is no token. */
   readonly life: { readonly untilMs: number } | null
-  readonly members: readonly Pick<Member, "id" | "state">[]
+  readonly members: readonly Pick<Member, "id" | "isVoter" | "state">[]
 }
 
 /** The page shows this many events. */
 export const ACTIVITY_ENTRIES_MAX = 30
 const REFRESHES_MAX = 24
-/** If the quorum is missing for less than this (ms), that is only an election, and not an event. */
-const LONG_ELECTION_MS = 5_000
+/** If the quorum is missing for less than this (ms), members only reconnect. That is no event. */
+const RECONNECT_MS = 5_000
 
 interface RefreshLock {
   readonly who: string
@@ -33,6 +33,8 @@ interface RefreshLock {
 
 export class ActivityLog {
   #before: ClusterView | null = null
+  /** The newest token that was seen. A member that restarts may report an older one at first. */
+  #newest: Pick<ClusterView, "epoch" | "generation"> | null = null
   #lock: RefreshLock | null = null
   #noQuorum: { readonly sinceMs: number; isTold: boolean } | null = null
   /** The state that the user was told last. */
@@ -66,19 +68,21 @@ export class ActivityLog {
     this.#before = view
     const state = this.#state
     this.#state = this.#stateOf(view, atMs)
+    this.#token(view, atMs)
+    this.#locks(view, atMs)
     if (before === null) return
     this.#members(before, view, atMs)
     this.#quorum(view, atMs)
-    this.#locks(view, atMs)
-    this.#tokenChanged(before, view, atMs)
     if (state !== this.#state) this.addNews(this.#state, atMs)
   }
 
   #members(before: ClusterView, { members }: ClusterView, atMs: number): void {
-    const known = new Map(before.members.map(({ id, state }) => [id, state]))
-    for (const { id, state } of members) {
-      if ((known.get(id) ?? state) !== state)
-        this.addNews(state === "up" ? "back" : "gone", atMs, { who: id })
+    for (const { id: who, isVoter, state } of members) {
+      const was = before.members.find(({ id }) => id === who)
+      if (was === undefined) continue
+      if (was.state !== state) this.addNews(state === "up" ? "back" : "gone", atMs, { who })
+      if (was.isVoter === !isVoter)
+        this.addNews(was.isVoter ? "demoted" : "promoted", atMs, { who })
     }
   }
 
@@ -89,24 +93,27 @@ export class ActivityLog {
       return
     }
     this.#noQuorum ??= { sinceMs: atMs, isTold: false }
-    if (this.#noQuorum.isTold || atMs - this.#noQuorum.sinceMs < LONG_ELECTION_MS) return
+    if (this.#noQuorum.isTold || atMs - this.#noQuorum.sinceMs < RECONNECT_MS) return
     this.#noQuorum.isTold = true
     this.addNews("lost-quorum", atMs)
   }
 
   #locks({ epoch, generation, holder: who }: ClusterView, atMs: number): void {
-    if (who === null) return
     const open = this.#lock
-    const isKnown = open?.who === who && open.epoch === epoch && open.generation === generation
-    if (!isKnown) this.#lock = { who, epoch, generation, sinceMs: atMs }
+    if (open?.who === who && open.epoch === epoch && open.generation === generation) return
+    this.#lock = who === null ? null : { who, epoch, generation, sinceMs: atMs }
   }
 
-  #tokenChanged(before: ClusterView, { epoch, generation }: ClusterView, atMs: number): void {
+  #token({ epoch, generation, stage }: ClusterView, atMs: number): void {
+    // The member hasn't read its log yet.
+    if (epoch === 0 && stage !== "relogin") return
+    const before = (this.#newest ??= { epoch, generation })
+    if ((epoch - before.epoch || generation - before.generation) <= 0) return
+    this.#newest = { epoch, generation }
     if (epoch !== before.epoch) {
       this.addNews(generation === 0 ? "logout" : "login", atMs, { number: epoch })
       return
     }
-    if (generation <= before.generation) return
     const lock = this.#lock?.generation === generation - 1 ? this.#lock : null
     const who = lock?.who ?? null
     const ms = lock === null ? null : Math.max(1, Math.round(atMs - lock.sinceMs))
@@ -118,8 +125,8 @@ export class ActivityLog {
   /** The state becomes `ready` again only when there is a valid token. */
   #stateOf({ life, stage }: ClusterView, atMs: number): "ready" | "revoked" | "stage" {
     if (stage === "relogin") return "revoked"
-    if (stage === "connecting") return "stage"
-    return life !== null && life.untilMs > atMs ? "ready" : this.#state
+    if (life !== null && life.untilMs > atMs) return "ready"
+    return stage === "connecting" ? "stage" : this.#state
   }
 
   addNews(what: string, atMs: number, more: Partial<ActivityEntry> = {}): void {

@@ -31,7 +31,39 @@ test("the dashboard shows a refresh in one line, with the duration of its lock",
   expect(refresh).toEqual(["refreshed laptop 40"])
 })
 
-test("the dashboard reports a lost majority if it lasts, but not during an election", () => {
+test("the dashboard reports no login or refresh when a member that restarts reads its log", () => {
+  const unknown = { epoch: 0, generation: 0 }
+
+  expect(told([100, unknown], [200, { generation: 2 }], [300, {}])).toEqual([])
+})
+
+test("the dashboard doesn't time a refresh from an earlier lock", () => {
+  const held = { holder: "laptop" }
+  const next = { epoch: 2, generation: 4 }
+
+  expect(told([100, held], [200, {}], [900, held], [940, { generation: 5 }])).toEqual([
+    "refreshed laptop 40",
+  ])
+  expect(told([100, held], [200, next], [900, { ...next, generation: 5 }])).toEqual([
+    "login",
+    "refreshed",
+  ])
+})
+
+test("the dashboard doesn't deny a token that is still valid", () => {
+  expect(told([100, { stage: "connecting" }], [200, {}])).toEqual([])
+})
+
+test("the dashboard names the member whose vote has changed", () => {
+  const laptop = (isVoter: boolean) => ({ members: [{ id: "laptop", state: "up", isVoter }] })
+
+  expect(told([100, laptop(true)], [200, laptop(false)], [300, laptop(true)])).toEqual([
+    "demoted laptop",
+    "promoted laptop",
+  ])
+})
+
+test("the dashboard reports a lost majority only if that lasts", () => {
   const without = { quorum: false }
 
   expect(told([100, without], [900, {}])).toEqual([])

@@ -5,7 +5,7 @@
  */
 
 import { byId, ElementList, setAttributeIfChanged, write } from "./dom.ts"
-import { shownState } from "./members.ts"
+import { shownRole, shownState } from "./members.ts"
 import type { TimedDashboardState, Member, Refresh } from "./picture.ts"
 import {
   labelPosition,
@@ -34,6 +34,7 @@ export class Graph {
   readonly #links = byId("links")
   readonly #deadLinks = byId("dead-links")
   readonly #nodes = new ElementList<Member, { root: Element }>(byId("nodes"), newNode)
+  readonly #legend = byId("voters")
   readonly #login = byId("login")
   /** Marks the member that has the refresh lock. */
   readonly #lock = byId("lock")
@@ -56,6 +57,7 @@ export class Graph {
       ({ root }, member) => this.#paint(root, member, frame),
     )
     setAttributeIfChanged(this.#login, "class", frame.stage)
+    this.#legend.hidden = frame.members.every(({ isVoter }) => isVoter === undefined)
     this.#move(frame)
     write(this.#title, spoken(frame))
   }
@@ -77,7 +79,8 @@ export class Graph {
   }
 
   /** Updates the remaining time, also between two frames. */
-  tick({ demo, generation, isOnStandby, life, stage }: TimedDashboardState, nowMs: number): void {
+  tick(frame: TimedDashboardState, nowMs: number): void {
+    const { demo, generation, isOnStandby, life, stage } = frame
     const leftMs = life === null ? 0 : Math.max(0, life.untilMs - nowMs)
     const whole = life === null ? 1 : Math.max(1, life.untilMs - life.fromMs)
     setAttributeIfChanged(
@@ -88,10 +91,11 @@ export class Graph {
     // No program needs a token now, and the next one that does gets one.
     const isAtRest = life !== null && leftMs === 0 && stage === "ready"
     const ended = isAtRest ? "atRest" : "expired"
-    const word = life === null ? "noToken" : leftMs === 0 ? ended : null
+    const none = demo && frame.epoch === 0 ? "unknown" : "noToken"
+    const word = life === null ? none : leftMs === 0 ? ended : null
     write(this.#left, word === null ? formatCountdown(leftMs) : localizedText(word))
     write(this.#ends, word === null ? localizedText("valid") : "")
-    const numbered = demo ? localizedText("numbered", { number: generation }) : ""
+    const numbered = demo && generation > 0 ? localizedText("numbered", { number: generation }) : ""
     const number = isOnStandby === true ? localizedText("state.standby") : numbered
     write(this.#number, isAtRest ? localizedText("nextUse") : number)
     setAttributeIfChanged(this.#left, "y", isAtRest || number !== "" ? 2 : 10)
@@ -101,7 +105,7 @@ export class Graph {
   #paint(node: Element, member: Member, frame: TimedDashboardState): void {
     const part = (name: string): Element => node.querySelector(`.${name}`) ?? node
     const { demo, leader, members } = frame
-    const { id, name, role } = member
+    const { id, isVoter = false, name } = member
     const generation = member.generation ?? 0
     const count = members.length
     const size = memberNodeRadius(count)
@@ -110,7 +114,7 @@ export class Graph {
     const isOdd = state !== "up" && state !== "ready"
     const note = isOdd
       ? localizedText(`state.${state}`)
-      : demo && role === "leader"
+      : demo && id === leader
         ? localizedText("leader")
         : null
     // If there are many members, those with the newest token show nothing about it, because the
@@ -123,6 +127,11 @@ export class Graph {
     setAttributeIfChanged(node, "transform", `translate(${place.x} ${place.y})`)
     setAttributeIfChanged(node, "data-state", state)
     setAttributeIfChanged(node, "data-solid", isSolid ? "yes" : "no")
+    setAttributeIfChanged(node, "data-voter", isVoter ? "yes" : "no")
+    // On the inner side, because a name may stand on the outer one.
+    const corner = `translate(${place.x > 0 ? -30 : 30} -22)`
+    setAttributeIfChanged(part("vote"), "transform", `scale(${size / NODE_RADIUS_MAX}) ${corner}`)
+    write(part("vote text"), localizedText("vote"))
     setAttributeIfChanged(part("halo"), "r", size + 6)
     setAttributeIfChanged(part("body"), "r", size)
     write(part("number"), isPlain ? "" : sign)
@@ -214,10 +223,12 @@ function moved({ x, y }: Place): string {
 }
 
 /** Describes the picture for people who can't see it. */
-function spoken({ generation, members }: TimedDashboardState): string {
-  const each = members.map(
-    (one) => `${one.name}: ${localizedText(`state.${shownState(one, generation)}`)}`,
-  )
+function spoken(frame: TimedDashboardState): string {
+  const each = frame.members.map((one) => {
+    const role = shownRole(one, frame)
+    const state = localizedText(`state.${shownState(one, frame.generation)}`)
+    return `${one.name}${role === null ? "" : ` (${role})`}: ${state}`
+  })
   return localizedText("told", { members: each.join(", ") })
 }
 

@@ -7,6 +7,7 @@ import { localizedText, currentLanguage } from "./words.ts"
 export interface Row {
   readonly root: HTMLTableRowElement
   readonly name: HTMLElement
+  readonly role: HTMLElement
   readonly state: HTMLElement
   readonly stateCell: HTMLElement
 }
@@ -23,6 +24,13 @@ export function shownState(
   if (isOnStandby && stage === "ready") return "standby"
   if (stage !== null) return stage
   return !isWitness && generation !== null && generation < newest ? "behind" : "up"
+}
+
+/** Only the demonstration shows the leader. Null if there is no role to show. */
+export function shownRole({ id, isVoter }: Member, frame: TimedDashboardState): string | null {
+  if (isVoter === undefined) return null
+  if (frame.demo && id === frame.leader) return localizedText("leader")
+  return localizedText(isVoter ? "voter" : "learner")
 }
 
 export class Members {
@@ -55,15 +63,17 @@ export class Members {
   }
 
   protected row(_member: Member): Row {
-    const [name, state] = [make("span"), make("span")]
+    const [name, role, state] = [make("span"), make("span"), make("span")]
     const stateCell = make("td", {}, state)
     const heading = make("th", { scope: "row" }, make("label", {}, name))
-    return { root: make("tr", {}, heading, stateCell), name, state, stateCell }
+    const root = make("tr", {}, heading, make("td", {}, role), stateCell)
+    return { root, name, role, state, stateCell }
   }
 
-  protected write(row: Row, member: Member, { generation }: TimedDashboardState): void {
-    const shown = shownState(member, generation)
+  protected write(row: Row, member: Member, frame: TimedDashboardState): void {
+    const shown = shownState(member, frame.generation)
     write(row.name, member.name)
+    write(row.role, shownRole(member, frame) ?? "–")
     write(row.state, localizedText(`state.${shown}`))
     setAttributeIfChanged(
       row.root,

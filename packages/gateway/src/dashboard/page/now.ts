@@ -59,9 +59,11 @@ async function begin(
   placeLine: HTMLElement,
   logIn: (order: LoginActionRequest) => Promise<LoginPrompt | null>,
 ): Promise<void> {
-  button.disabled = true
+  // A button that is `disabled` would lose the focus.
+  if (button.ariaDisabled === "true") return
+  button.ariaDisabled = "true"
   const place = await logIn({ do: "log-in", here: LOOPBACK.test(location.hostname) })
-  button.disabled = false
+  button.ariaDisabled = null
   if (place === null) return
   const link = placeLine.querySelector("a")
   const code = placeLine.querySelector("b")
@@ -72,6 +74,7 @@ async function begin(
   code.textContent = place.code
   withCode.hidden = place.code === null
   placeLine.hidden = false
+  link.focus()
   button.hidden = true
 }
 

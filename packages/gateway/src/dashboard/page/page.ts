@@ -4,7 +4,7 @@
  * server that was restarted by itself.
  */
 
-import { byId, setAttributeIfChanged } from "./dom.ts"
+import { byId, setAttributeIfChanged, write } from "./dom.ts"
 import { Graph } from "./graph.ts"
 import { createListsRenderer } from "./lists.ts"
 import { Members } from "./members.ts"
@@ -25,12 +25,16 @@ const RETRY_MS = { first: 1_000, max: 15_000 }
 
 const main = byId("main")
 const notice = byId("notice")
+const failure = byId("failure")
 const door = byId<HTMLFormElement>("door")
 
 let frame: TimedDashboardState | null = null
 let retryMs = RETRY_MS.first
 /** The difference between the server's clock and this machine's, in ms. */
 let offsetMs = 0
+
+/** The element that had the focus when the action that failed began. */
+let failedAt: Element | null = null
 
 /** What a page adds to the gateway's own parts. It may replace the table of members. */
 export interface PageExtras {
@@ -147,14 +151,20 @@ function ask(why: string | null): void {
   else tell(why)
 }
 
-/** Asks the server to carry out an action. Returns the result, or null if it failed. */
+/**
+ * Asks the server to carry out an action. Returns the result, or null if it failed. The error stays
+ * on the page until the user dismisses it or another one replaces it.
+ */
 export async function requestServerAction(what: object): Promise<unknown> {
   const secret = sessionStorage.getItem(KEY) ?? sessionStorage.getItem(PASS) ?? ""
+  const focused = document.activeElement
   try {
     const response = await post("do", secret, JSON.stringify(what))
     if (response.ok) return (await response.json()) as unknown
     const { error } = (await response.json()) as { readonly error: { readonly message: string } }
-    tell(localizedText("failed", { why: error.message }))
+    failure.hidden = false
+    failedAt = focused
+    write(failure.firstElementChild ?? failure, localizedText("failed", { why: error.message }))
   } catch {
     // If the server doesn't answer, the WebSocket closes too, and the page says so.
   }
@@ -174,6 +184,10 @@ export function start(parts: PageExtras = more): void {
     const theme = isDark ? "light" : "dark"
     document.documentElement.dataset["theme"] = theme
     localStorage.setItem(THEME, theme)
+  })
+  byId("dismiss").addEventListener("click", () => {
+    failure.hidden = true
+    if (failedAt instanceof HTMLElement) failedAt.focus({ preventScroll: true })
   })
   door.addEventListener("submit", (event) => {
     event.preventDefault()

@@ -11,7 +11,7 @@
  * If a message has another format, the page is older or newer than its server. It then reloads
  * itself instead of showing the message.
  */
-export const FORMAT = 2
+export const FORMAT = 3
 
 export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogin"
 
@@ -49,6 +49,7 @@ export interface DashboardState {
   readonly isOnStandby?: boolean
   /** The life of the access token, or null if there is no token. */
   readonly life: { readonly fromMs: number; readonly untilMs: number } | null
+  /** True if a majority of the voters can be reached, with or without a leader. */
   readonly quorum: boolean
   readonly leader: string | null
   /** The member that has the refresh lock. */
@@ -85,6 +86,8 @@ export interface Member {
   readonly stage: Stage | null
   /** `up`, or `away` if it isn't connected. The demonstration has more states. */
   readonly state: string
+  /** False for a learner. Absent if that isn't known, or if there is no other member. */
+  readonly isVoter?: boolean
   /** True if its version of quorate is too old. @defaultValue false */
   readonly isOutdated?: boolean
   /** True if it is a witness, which opens no tokens and doesn't need one. @defaultValue false */
@@ -137,11 +140,14 @@ export interface ActivityEntry {
 
 export type Event =
   | "back"
+  | "demoted"
   | "gone"
   | "joined"
+  | "local"
   | "lost-quorum"
   | "login"
   | "logout"
+  | "promoted"
   | "quorum"
   | "ready"
   | "refreshed"

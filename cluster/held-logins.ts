@@ -1,0 +1,42 @@
+/**
+ * Reads which tokens this process holds. A session's status can't tell: it merges the shared login
+ * with the standby login, and numbers the tokens of both in one sequence.
+ */
+
+import { createHash } from "node:crypto"
+
+import type { ClusterStatus, CurrentToken } from "../src/core/ports/coordinator.ts"
+import { StatusReport } from "../src/member/status.ts"
+import type { HeldLogin, HeldLogins } from "./harness/protocol.ts"
+
+/**
+ * Call this before a session is opened.
+ *
+ * @returns a function that returns the logins as of the session's last status.
+ */
+export function watchHeldLogins(): () => HeldLogins {
+  let logins: HeldLogins = { shared: null, standby: null }
+  const original = Reflect.get(StatusReport.prototype, "status") as StatusReport["status"]
+  StatusReport.prototype.status = function (this: StatusReport, since, token) {
+    const status = original.call(this, since, token)
+    // A standby login is a cluster of one member.
+    const kind = status.members.length > 1 ? "shared" : "standby"
+    logins = { ...logins, [kind]: heldLogin(status, token) }
+    return status
+  }
+  return () => logins
+}
+
+function heldLogin(status: ClusterStatus, token: CurrentToken | null): HeldLogin {
+  const { cause, epoch, expiresAt, generation, inDoubtSince, stage } = status
+  return {
+    epoch,
+    generation,
+    expiresAtMs: expiresAt,
+    hash: token && createHash("sha256").update(token.accessToken).digest("hex"),
+    isRefreshedHere: token?.refreshedHere === true,
+    isInDoubt: inDoubtSince !== null,
+    stage,
+    cause,
+  }
+}

@@ -1,0 +1,30 @@
+import { expect, test } from "vitest"
+
+import type { ClusterStatus, Session, SessionEvent } from "#api/types"
+import { statusOf, STATES } from "../../../../scripts/pictures/states.ts"
+import { DashboardContent } from "../../src/dashboard/content.ts"
+
+function contentOf(status: ClusterStatus, ...events: readonly SessionEvent[]): DashboardContent {
+  const listeners: ((event: SessionEvent) => void)[] = []
+  const subscribe = (listener: (event: SessionEvent) => void): void => void listeners.push(listener)
+  const content = new DashboardContent({ status: () => status, subscribe } as Session, null)
+  for (const event of events) listeners.forEach((listener) => listener(event))
+  return content
+}
+
+test("the dashboard tells an election from a lost quorum", () => {
+  const electing = statusOf({ quorum: false, leader: null })
+  const lost = statusOf(STATES["other-lost"]?.[0] ?? {})
+
+  expect([electing, lost].map((status) => contentOf(status).look().quorum)).toEqual([true, false])
+})
+
+test("the dashboard shows a refresh of the standby login as such", () => {
+  const granted = { outcome: "granted", cause: null, durationMs: 40, waitedMs: null } as const
+  const event = { type: "attempt", epoch: 1, generation: 12, standby: true, ...granted } as const
+
+  const { refreshes, story } = contentOf(statusOf({}), event).look()
+
+  expect(story).toMatchObject([{ what: "local", who: "laptop", ms: 40 }])
+  expect(refreshes).toEqual([])
+})
