@@ -34,10 +34,13 @@ export async function frozenServer(): Promise<readonly string[]> {
     const tokens = { access_token: `access-${next}`, refresh_token: `refresh-${next}` }
     return { ...tokens, token_type: "Bearer", expires_in: 315_360_000 }
   }
-  const server = createServer(async (request, response) => {
-    const token = new URLSearchParams(await text(request)).get("refresh_token")
-    response.writeHead(200, { "content-type": "application/json", connection: "close" })
-    response.end(JSON.stringify(respond(request.url ?? "", token)))
+  const server = createServer((request, response) => {
+    const answer = (body: string): void => {
+      const token = new URLSearchParams(body).get("refresh_token")
+      response.writeHead(200, { "content-type": "application/json", connection: "close" })
+      response.end(JSON.stringify(respond(request.url ?? "", token)))
+    }
+    text(request).then(answer, () => response.destroy())
   })
   await vi.waitFor(() => once(server.listen(PORT, "127.0.0.1"), "listening"))
   onTestFinished(async () => {
