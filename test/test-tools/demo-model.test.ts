@@ -93,6 +93,14 @@ test("an election isn't a lost quorum", () => {
   expect(eventsOf(electing, elected)).toEqual(["leaderless a", "elected b"])
 })
 
+test("members whose refresh has to wait aren't said to hold an election", () => {
+  const waiting = (cause: string) =>
+    model({ all: { shared: { stage: "connecting", cause, expiresAtMs: 500 } }, a: KILLED })
+      .situation
+
+  expect(["earlier_request", "no_quorum"].map(waiting)).toEqual(["held", "electing"])
+})
+
 test("learners don't count for the quorum, and a lost quorum is the headline", () => {
   const view = viewOf(model({ all: { voters: ["a", "b", "c"] }, a: KILLED, b: KILLED }))
 

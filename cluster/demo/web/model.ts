@@ -156,6 +156,12 @@ function stepOf({ standby }: MemberReport, hasValidToken: boolean): FallbackStep
   return standby === "needed" ? "prompt" : "backoff"
 }
 
+/** A member whose refresh waits for anything else starts no election. */
+function seeksLeader({ seen, shared: { cause, stage } }: RunningMember): boolean {
+  const waitsForLeader = stage !== "ready" && (cause === null || cause === "no_quorum")
+  return seen.role === "candidate" || waitsForLeader
+}
+
 /** Returns the first of the obstacles to the next refresh. */
 function situationOf(
   model: Omit<Model, "situation">,
@@ -166,13 +172,10 @@ function situationOf(
   if (!model.hasQuorum) return "lost"
   if (!model.isServerOnline) return "offline"
   if (focus.shared.stage === "relogin") return "ended"
-  if (leader === null) {
-    const needsLeader = ({ seen, shared }: RunningMember): boolean =>
-      seen.role === "candidate" || shared.stage !== "ready"
-    return connected.some(needsLeader) || !model.hasValidToken ? "electing" : "idle"
-  }
+  if (leader === null && connected.some(seeksLeader)) return "electing"
   if (holder !== null && !connected.some(({ name }) => name === holder)) return "blocked"
   if (focus.shared.isInDoubt) return "doubt"
   if (connected.some(({ shared }) => shared.cause === "earlier_request")) return "held"
+  if (leader === null) return "idle"
   return model.hasValidToken ? "ready" : "refreshing"
 }
