@@ -174,7 +174,7 @@ function originsOfBase(baseURL: string | undefined): ReadonlySet<string> {
   throw usageError(
     "USAGE",
     "no origin may get the access token, because the axios instance has no `baseURL`",
-    'name your API: `attachSession(instance, session, { origins: ["https://api.example.com"] })`',
+    'name your API in the options of attachSession: `origins: ["https://api.example.com"]`',
   )
 }
 

@@ -4,6 +4,7 @@ import type { ProviderSettings, ReplayPolicy } from "../../../../src/core/oauth/
 import {
   nextResendMs,
   lockBlockedUntilMs,
+  repeatTimings,
   replaceableAtMs,
   resendFromMs,
   secondSendTiming,
@@ -297,4 +298,24 @@ test("a takeover is advised once the request is gone, unless a resend comes as s
   expect(takeoverFromMs(lock, REQUEST_LIFE_MS, 0)).toBeNull()
   expect(takeoverFromMs(lock, ENDS, ENDS)).toBeNull()
   expect(takeoverFromMs(lockInDoubt({ spent: true }), null, 0)).toBeNull()
+})
+
+test.for([
+  ["no request under strict", { type: "strict" }, true, []],
+  ["one if every pair stays valid", graceOf(600, "same"), true, [false]],
+  ["four for a sole sender", graceOf(600, "new"), true, [false, false, false, false]],
+  [
+    "four in a cluster, the last two within 120 s",
+    graceOf(600, "new"),
+    false,
+    [false, false, true, true],
+  ],
+] as const)("the first request is followed by %s", ([, replayPolicy, isSoleSender, endsEarly]) => {
+  const settings = { replayPolicy } as ProviderSettings
+  const timings = repeatTimings(
+    { provider: { settings, secretBox: null }, spenders: [] },
+    isSoleSender,
+  )
+
+  expect(timings.map(({ withinMs }) => withinMs <= 120_000)).toEqual(endsEarly)
 })

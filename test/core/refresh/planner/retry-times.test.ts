@@ -18,6 +18,7 @@ import {
   result,
   state,
   lock,
+  lockInDoubt,
   UNSPENT,
 } from "../fixtures.ts"
 
@@ -404,4 +405,43 @@ test("a request that couldn't be prepared delays only the member that has failed
 
   expect(heldAfter("a")).toBeGreaterThan(0)
   expect(heldAfter("b")).toBeNull()
+})
+
+describe("whether the requests of an in-doubt refresh can still arrive", () => {
+  const sent = { sentAtMs: WALL, sinceMs: WALL + 120_000 }
+  /** The first moment, on the monotonic clock, at which they can't. */
+  const goneFromMs = (times: RetryTimes, doubted: Parameters<RetryTimes["areRequestsGone"]>[0]) =>
+    Array.from({ length: 600 }, (_, second) => second * 1_000).find((now) =>
+      times.areRequestsGone(doubted, at(now)),
+    )
+
+  test.for([
+    ["from the only request", lockInDoubt(sent), 0],
+    [
+      "from the report if the request has no time",
+      lockInDoubt({ ...sent, sentAtMs: null }),
+      120_000,
+    ],
+    [
+      "from when the last of several was given up",
+      { ...lockInDoubt({ ...sent, sends: 3 }), givenUpMs: WALL + 200_000 },
+      200_000,
+    ],
+  ] as const)("their life counts %s", ([, doubted, fromMs]) => {
+    expect(goneFromMs(new RetryTimes("a", 0), doubted)).toBe(fromMs + REQUEST_LIFE_MS)
+  })
+
+  test("a request that was open during a sleep may have left at the wake", () => {
+    const times = new RetryTimes("a", 0)
+    times.woke(100_000)
+
+    expect(goneFromMs(times, lockInDoubt(sent))).toBe(100_000 + REQUEST_LIFE_MS)
+  })
+
+  test("without a time for the last of several requests, or without a doubt, nothing is known", () => {
+    const times = new RetryTimes("a", 0)
+
+    expect(goneFromMs(times, lockInDoubt({ ...sent, sends: 3 }))).toBeUndefined()
+    expect(goneFromMs(times, { ...lockInDoubt(), doubt: null })).toBeUndefined()
+  })
 })
