@@ -2,7 +2,7 @@
  * Remembers the metadata of authorization servers for a day, so that a refresh needn't ask first
  * where to go. If the server moves its token endpoint during that day, the old one may reject every
  * refresh. So after a rejection the metadata is fetched again before the rejection counts.
- * While the document is unavailable, the saved one serves for up to 30 days.
+ * While only the document is unavailable, the saved one serves for up to 30 days.
  */
 
 import type { AuthorizationServer } from "oauth4webapi"
@@ -13,6 +13,8 @@ import { isJsonObject, asObjectOrEmpty, parseJson } from "../../core/oauth/json.
 import type { RequestFormat } from "../../core/oauth/types.ts"
 import { checkMetadata, discover, type ServerMetadata } from "./metadata.ts"
 import type { Log } from "../../core/ports/log.ts"
+import { sendProbe } from "./try-connection.ts"
+import { PROBE_TIMEOUT_MS } from "../../core/refresh/planner/resend-probe.ts"
 
 /**
  * Where a profile keeps the metadata, as a text. If reading or writing fails, the metadata is
@@ -32,6 +34,8 @@ export interface CachedMetadata {
   readonly missedAtMs?: number
 }
 
+/** A working server may answer a `HEAD` request with this status. */
+const NOT_IMPLEMENTED = 501
 const DAY_MS = 24 * 3_600_000
 /** Metadata of up to this age is used while the document is unavailable. */
 const FALLBACK_MS = 30 * DAY_MS
@@ -117,10 +121,8 @@ export class MetadataCache {
     before: CachedMetadata | null,
     format: RequestFormat | undefined,
   ): Promise<CachedMetadata> {
-    // The clock may have been set back.
-    const isRecent = before !== null && Math.abs(Date.now() - before.foundAtMs) < FALLBACK_MS
-    const saved = isRecent ? before.metadata : undefined
-    const fetched = discover(issuer, { format, saved }).then((metadata): CachedMetadata => {
+    const fallback = (): Promise<ServerMetadata | null> => savedIfServerIsUp(before, format)
+    const fetched = discover(issuer, { format, fallback }).then((metadata): CachedMetadata => {
       const foundAtMs = Date.now()
       if (metadata === before?.metadata) {
         this.#log?.debug?.("the server's metadata is unavailable; using the saved one")
@@ -175,6 +177,23 @@ export class MetadataCache {
       return null
     }
   }
+}
+
+/**
+ * If the token endpoint fails too, the whole server is in trouble. A refresh could then be processed
+ * and lose its response, so it waits for the document.
+ */
+async function savedIfServerIsUp(
+  saved: CachedMetadata | null,
+  format: RequestFormat | undefined,
+): Promise<ServerMetadata | null> {
+  // The clock may have been set back.
+  if (saved === null || Math.abs(Date.now() - saved.foundAtMs) >= FALLBACK_MS) return null
+  const { metadata } = saved
+  const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
+  const response = await sendProbe(metadata.tokenEndpoint, signal, format).catch(() => null)
+  const isUp = response !== null && (response.status < 500 || response.status === NOT_IMPLEMENTED)
+  return isUp ? metadata : null
 }
 
 /** Returns the form in which metadata is stored. @param asked the issuer in the settings. */

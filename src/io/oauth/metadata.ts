@@ -39,8 +39,8 @@ interface MetadataOptions extends Partial<DocumentOptions> {
    * anyway.
    */
   readonly mayBeRenamed?: boolean | undefined
-  /** Returned if the document can't be had for now, unless one names another issuer. */
-  readonly saved?: ServerMetadata | undefined
+  /** Asked if the document can't be had for now, unless one names another issuer. */
+  readonly fallback?: (() => Promise<ServerMetadata | null>) | undefined
 }
 
 /** The endpoints that quorate uses, checked. */
@@ -83,8 +83,9 @@ export async function discover(
     }
   }
   const isWrong = failures.some((error) => error instanceof QuorateError)
-  if (options.saved && !isWrong && failures.map(errorCodeFor).some(isUnavailable))
-    return options.saved
+  const saved =
+    !isWrong && failures.map(errorCodeFor).some(isUnavailable) && (await options.fallback?.())
+  if (saved) return saved
   const token = options.endpoints?.token ?? known?.endpoints?.token
   if (token !== undefined && causes.map(errorCodeFor).some(meansNoMetadata))
     return checkMetadata(issuer, { issuer }, known, options.endpoints)

@@ -18,8 +18,9 @@ const NOW_MS = 1_800_000_000_000
 
 /** A server whose token endpoint may move. */
 async function server() {
-  const state = { asked: 0, path: "/token", status: 200, otherIssuer: "" }
+  const state = { asked: 0, path: "/token", status: 200, endpointStatus: 405, otherIssuer: "" }
   const http = createServer((request, response) => {
+    if (request.url === state.path) return response.writeHead(state.endpointStatus).end()
     if (request.url === "/.well-known/openid-configuration" && state.otherIssuer !== "")
       return response
         .writeHead(200, { "content-type": "application/json" })
@@ -215,14 +216,28 @@ test.each([
   expect(found?.tokenEndpoint).toBe(isUsed ? `${issuer}/token` : undefined)
 })
 
-test("the saved metadata is used after a failed connection", async () => {
+test("the saved metadata is used if only the document's connection fails", async () => {
   const { http, issuer } = await server()
   const { at } = profile()
   await at(NOW_MS).get(issuer)
-  http.close()
-  http.closeAllConnections()
+  http.prependListener("request", ({ method, socket }) => method === "GET" && socket.destroy())
 
   expect((await at(NOW_MS + 2 * DAY_MS).get(issuer)).tokenEndpoint).toBe(`${issuer}/token`)
+})
+
+test.each([
+  [504, false],
+  [500, false],
+  [501, true],
+])("if the token endpoint responds with %i too, it is used: %s", async (status, isUsed) => {
+  const { issuer, state } = await server()
+  const { at } = profile()
+  await at(NOW_MS).get(issuer)
+  Object.assign(state, { status: 504, endpointStatus: status })
+
+  const found = at(NOW_MS + 2 * DAY_MS).get(issuer)
+
+  expect(await found.then(Boolean, () => false)).toBe(isUsed)
 })
 
 test("an unavailable document is asked for once a minute", async () => {
