@@ -317,7 +317,9 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   #revoke(): Promise<boolean> {
     const token = this.#unfiltered.token()
     if (token !== null) this.#lastRevoked = [token.epoch, token.generation]
-    return this.#calls.share(["revoke", this.#lastRevoked], () => this.#run("revoke", {}))
+    return this.#calls.share(["revoke", this.#lastRevoked], () =>
+      this.#run("revoke", { compromised: false }),
+    )
   }
 
   async takeOver(
