@@ -3,7 +3,6 @@
  * until the server has confirmed (`member/login/revocation.ts`).
  */
 
-import { isQuorateError } from "../../core/base/errors.ts"
 import { awaitLazyImport } from "../../core/base/late.ts"
 import type { CommandArgument } from "../../core/ports/commands.ts"
 import type { Coordinator } from "../../core/ports/coordinator.ts"
@@ -29,10 +28,7 @@ export async function revokeBoth(
   } catch (error) {
     // The member may not have kept the token, so this process tries once.
     const { revoke } = await awaitLazyImport(import("../../io/oauth/revoke.ts"))
-    const isRevoked = revoke(provider, refreshToken, refreshParameters)
-    const isOlderHost = isQuorateError(error) && error.code === "HOST_BUSY"
-    if (isOlderHost) return (await shared.run("revoke", request)) && isRevoked
-    await isRevoked
+    await revoke(provider, refreshToken, refreshParameters)
     throw error
   }
 }
