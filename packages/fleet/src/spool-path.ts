@@ -20,8 +20,10 @@ const HINT =
   "with its process (QUORATE_SPOOL for the CLI)"
 /** The properties in which the clients of Redis and PostgreSQL name their database. */
 const ADDRESS_FIELDS =
-  "options startupNodes socket url connectionString host port path name db database keyPrefix"
-const CREDENTIALS = /(?<=\/\/)[^/?#"]*@|(?<=[?&])\w*password=[^&"]*/gi
+  "options startupNodes socket url connectionString host port path name user username db database keyPrefix"
+/** `pg` takes from these variables what its options leave out. */
+const PG_VARIABLES = ["PGHOST", "PGPORT", "PGUSER", "PGDATABASE", "PGOPTIONS"]
+const PASSWORDS = /(?<=\/\/[^/?#":]*):[^/?#"]*(?=@)|(?<=[?&])\w*password=[^&"]*/gi
 
 /**
  * Returns null if the application wants no spool.
@@ -59,7 +61,9 @@ export function spoolPath({ spool, store }: FleetSettings): string | null {
  * use for. So has each machine, because the copies of a disk image must not share their slots'
  * names. Passwords and keys are left out, because they may change between two starts.
  */
-function nameOf({ address, prefix = "quorate" }: FleetSettings["store"]): string {
-  const place = JSON.stringify(address, ADDRESS_FIELDS.split(" ")).replace(CREDENTIALS, "")
+function nameOf({ address, prefix = "quorate", type }: FleetSettings["store"]): string {
+  const variables = type === "postgres" ? PG_VARIABLES.map((name) => process.env[name]) : []
+  const fields = ADDRESS_FIELDS.split(" ")
+  const place = JSON.stringify([address, variables], fields).replace(PASSWORDS, "")
   return createHash("sha256").update(`${hostName()} ${prefix} ${place}`).digest("hex").slice(0, 16)
 }

@@ -61,19 +61,31 @@ test("each fleet has its own spool, and keeps it when a password or the key chan
     new Redis({ db, password, lazyConnect: true })
   const pool = (url: string): pg.Pool => new pg.Pool({ connectionString: url })
   const fleets = [
-    [STORE, { redis: "redis://bob:two@127.0.0.1:1/2", prefix: "quorate" }],
+    [STORE, { redis: "redis://ada:two@127.0.0.1:1/2", prefix: "quorate" }],
     [{ ...STORE, prefix: "other" }],
     [{ redis: "redis://127.0.0.1:1/3" }],
     [{ redis: client(0, "one") }, { redis: client(0, "two") }],
     [{ redis: client(1, "one") }],
     ["one", "two"].map((word) => ({ postgres: pool(`postgres://db/a?password=${word}`) })),
     [{ postgres: pool("postgres://db/b") }],
+    [{ postgres: "postgres://staging@db" }, { postgres: "postgres://staging:a:b@c@db" }],
+    [{ postgres: "postgres://prod@db" }],
+    ...["staging", "prod"].map((user) => [{ postgres: new pg.Pool({ user }) }]),
   ]
 
   const paths = fleets.map((same) => new Set(same.map((one, at) => pathFor(one, `env:K${at}`))))
 
   expect(paths.map(({ size }) => size)).toEqual(fleets.map(() => 1))
   expect(new Set(paths.flatMap((one) => [...one])).size).toBe(fleets.length)
+})
+
+test.for(["PGHOST", "PGPORT", "PGUSER", "PGDATABASE"])("%s tells two fleets apart", (name) => {
+  const paths = ["1", "2"].map((value) => {
+    vi.stubEnv(name, value)
+    return pathFor({ postgres: new pg.Pool() })
+  })
+
+  expect(paths[0]).not.toBe(paths[1])
 })
 
 async function started() {
