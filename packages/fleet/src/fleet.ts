@@ -75,6 +75,7 @@ export class Fleet {
     const { identity, records } = fleetKeys(keys)
     const slots = (this.#slots = openSpoolSlots({
       path: spoolPath(settings),
+      hasSiblings: settings.spool === undefined,
       identity,
       log,
       handIn: (name) => this.#handIn(name),

@@ -11,6 +11,8 @@ import { expect, onTestFinished, test, vi } from "vitest"
 import type { Accounts } from "../src/types.ts"
 import { OpenAccounts } from "../src/accounts.ts"
 import { Fleet } from "../src/fleet.ts"
+import { fleetKeys } from "../src/member/fleet-key.ts"
+import { openSpoolSlots, type SpoolSlots } from "../src/spool.ts"
 import type { LogFields } from "../../../src/core/ports/log.ts"
 import type { AuthorizationServer } from "../../../cluster/authorization-server/start.ts"
 import { type MemoryEngine, memoryEngine } from "../../../cluster/simulate/world/fleet-store.ts"
@@ -21,6 +23,8 @@ import { directory, login, server } from "../../../test/session/profiles.ts"
 interface World {
   readonly as: AuthorizationServer
   readonly spool: string
+  /** Replaces the store's address and the spool. */
+  readonly cluster?: object
   readonly store: MemoryEngine
   /** Requests to the store that wait until it runs again. */
   readonly asked: (() => void)[]
@@ -31,14 +35,14 @@ interface World {
  * Starts the part of a process that belongs to the fleet. `kill` releases what the system releases
  * when a process dies.
  */
-function started({ as, spool, store }: World): {
+function started({ as, cluster, spool, store }: World): {
   readonly accounts: Accounts
   readonly kill: () => Promise<void>
   readonly events: string[]
   readonly accountsInLog: ReadonlySet<string>
 } {
   const options = {
-    cluster: { redis: "redis://127.0.0.1:1", spool },
+    cluster: cluster ?? { redis: "redis://127.0.0.1:1", spool },
     key: "env:NOT_READ",
     provider: { issuer: as.issuer, clientId: as.clientId },
   }
@@ -61,12 +65,19 @@ function started({ as, spool, store }: World): {
  * A fleet whose only process was killed while the server was answering its refresh of the account
  * `acme`.
  */
-async function killed(): Promise<World> {
+async function killed(more: Pick<World, "cluster"> = {}): Promise<World> {
   const asked: (() => void)[] = []
   const store = memoryEngine({
     carry: (leg, arrive) => (world.isStopped && leg === "request" ? asked.push(arrive) : arrive()),
   })
-  const world: World = { as: await server(), spool: directory(), store, asked, isStopped: false }
+  const world: World = {
+    as: await server(),
+    spool: directory(),
+    store,
+    asked,
+    isStopped: false,
+    ...more,
+  }
   const { accounts, kill } = started(world)
   const session = await accounts.open("acme")
   await login(world.as, session)
@@ -104,6 +115,40 @@ test("the response that a killed process left behind is saved once the store can
   await vi.waitFor(() => expect(world.store.writes).toBe(writes + 1))
   expect((await accounts.getToken("acme")).generation).toBe(2)
   expect(world.as.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
+})
+
+test.for(["still waits", "has ended"])(
+  "a response is found after the default spool's name has changed, if its worker %s",
+  async (worker) => {
+    const redis = `redis://127.0.0.1:1/${worker.length}`
+    const world = await killed({ cluster: { redis } })
+    if (worker === "has ended") await new Promise((resolve) => setTimeout(resolve, 1_000))
+
+    const { accounts } = started({ ...world, cluster: { redis: `${redis}?family=4` } })
+
+    const session = await accounts.open("acme")
+    await vi.waitFor(async () => expect((await session.getToken()).generation).toBe(2))
+    expect((await session.getToken({ mode: "force" })).generation).toBe(3)
+    expect(world.as.counters()).toMatchObject({ posts: 2, tokensSentTwice: 0 })
+  },
+)
+
+test("the copy of a slot that came with a disk image doesn't count as the slot", async () => {
+  const parent = directory()
+  const open = (host: string): SpoolSlots => {
+    const { identity } = fleetKeys([new Uint8Array(32)])
+    const options = { hasSiblings: true, identity, log: null, handIn: () => Promise.resolve() }
+    const slots = openSpoolSlots({ ...options, path: join(parent, host) })
+    onTestFinished(() => slots.close())
+    return slots
+  }
+  const builder = open("builder")
+  const name = (await builder.take(null, null)).spool ?? ""
+  builder.close()
+  const claimed = { login: "acme", lock: 1, attempt: 1 }
+
+  expect(open("copy").has(name, claimed)).toBe(false)
+  expect(open("builder").has(name, claimed)).toBe(true)
 })
 
 test.runIf(isPosix)(

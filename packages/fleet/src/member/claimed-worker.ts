@@ -216,9 +216,9 @@ export class ClaimedRefreshWorker implements RefreshWorker {
    * that was killed.
    */
   #slotOfNewest(): WorkerSlot | null {
-    const { spool = null } = this.#log.claim ?? {}
+    const { lock = NO_LOCK, spool = null } = this.#log.claim ?? {}
     // This opens the slot again if this process has given it up since.
-    const isHere = spool !== null && this.#slots.has(spool)
+    const isHere = spool !== null && !this.#elsewhere.has(lock)
     const { opened } = this.#slots
     const named = isHere ? opened.find((slot) => slot.spool === spool) : undefined
     const last = opened.find((slot) => slot === this.#last)

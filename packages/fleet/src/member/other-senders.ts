@@ -11,6 +11,8 @@ import { isClaimOutcomeUnknown, type RecordLog } from "./record-log.ts"
 import type { StateMachine } from "#internal/member/state/state-machine"
 
 interface OtherSendersOptions extends Pick<FleetParts, "claimant" | "slots" | "clock" | "server"> {
+  /** The login's name in the store. */
+  readonly name: string
   readonly log: Pick<RecordLog, "claim">
   readonly stateMachine: Pick<StateMachine, "state">
 }
@@ -59,8 +61,8 @@ export class OtherSenders {
    * Returns true if this process has the claim's journal. Either the claim is its own, or an ended
    * run has left the journal on this machine.
    */
-  #isOurs({ run, spool }: SenderClaim): boolean {
-    const { claimant, slots } = this.#options
-    return spool === null ? run === claimant.run : slots.has(spool)
+  #isOurs({ attempt, lock, run, spool }: SenderClaim): boolean {
+    const { claimant, name: login, slots } = this.#options
+    return spool === null ? run === claimant.run : slots.has(spool, { login, lock, attempt })
   }
 }

@@ -16,6 +16,13 @@ export interface WorkerSlot {
   readonly spool: string | null
 }
 
+/** The request that a claim in a login's record stands for. */
+export interface ClaimedRequest {
+  readonly login: string
+  readonly lock: number
+  readonly attempt: number
+}
+
 export interface WorkerSlots {
   readonly kind: RefreshWorker["kind"]
   readonly opened: readonly WorkerSlot[]
@@ -31,7 +38,7 @@ export interface WorkerSlots {
    * Returns true if this process has the slot of that name, or has just taken it over because no
    * process used it.
    */
-  has(spool: string): boolean
+  has(spool: string, claimed?: ClaimedRequest): boolean
   /** Gives the slot up for other processes. Returns false if a request uses it or waits for it. */
   drop(slot: WorkerSlot): boolean
   /** Gives up a taken slot whose journal has failed. Returns false if nothing can replace it. */
@@ -65,7 +72,7 @@ interface SlotsOptions {
    * Takes over the slot of that name if its process has ended. Returns null if it hasn't, or if
    * there is no such slot here.
    */
-  readonly takeOver: (spool: string) => WorkerSlot | null
+  readonly takeOver: (spool: string, claimed?: ClaimedRequest) => WorkerSlot | null
 }
 
 interface WaitingLogin {
@@ -128,9 +135,9 @@ export function createSlots(options: SlotsOptions): WorkerSlots {
       if (!taken.has(slot)) options.unused?.(slot)
     },
     standBy: () => opened.find(isFree)?.worker.standBy(),
-    has: (spool) => {
+    has: (spool, claimed) => {
       if (opened.some((slot) => slot.spool === spool)) return true
-      const slot = takeOver(spool)
+      const slot = takeOver(spool, claimed)
       if (slot !== null) opened.push(slot)
       return slot !== null
     },
