@@ -6,7 +6,12 @@
 
 import { type QuorateError, usageError } from "../../core/base/errors.ts"
 import { awaitLazyImport } from "../../core/base/late.ts"
-import { isBundled, isElectronMain, isMacStore } from "../../io/machine/child-program.ts"
+import {
+  isBundled,
+  isCompiledApplication,
+  isElectronMain,
+  isMacStore,
+} from "../../io/machine/child-program.ts"
 import { keyLocation } from "../../io/machine/keys/profile-key.ts"
 import { profileDirectory } from "../../io/machine/profile.ts"
 import { withProfilePath } from "../../io/machine/profile-path.ts"
@@ -61,21 +66,24 @@ export async function openIfWorkerExists(
 ): Promise<Session> {
   if (!lacksWorker() || options.requireWorker === false) return open()
   const directory = profileDirectory(checkProfileOption(withProfilePath(options)))
-  const { savedCapability } = await awaitLazyImport(import("../profile/inspect.ts"))
-  const refuseUnlessWitness = async (): Promise<boolean> => {
+  const { savedCapability, wasAdmitted } = await awaitLazyImport(import("../profile/inspect.ts"))
+  /** Returns false if the device may still turn out to be a witness. */
+  const refuseUnlessWitness = async (mayJoin: boolean): Promise<boolean> => {
     const capability = savedCapability(directory, await openKey(directory, keyOptions(options)))
-    if (capability === null || capability === "witness") return capability !== null
+    if (capability === "witness") return true
+    if (capability === null && (mayJoin || wasAdmitted(directory))) return false
     throw workerRequired()
   }
+  const mayJoin = Boolean(options.ticket) && options.provider === undefined
   if (hasRecord(directory)) {
-    if (await refuseUnlessWitness()) return open()
-  } else if (!options.ticket || options.provider !== undefined) throw workerRequired()
+    if (await refuseUnlessWitness(mayJoin)) return open()
+  } else if (!mayJoin) throw workerRequired()
   // Only the log tells a new member whether it was admitted as a witness.
   const session = await open()
   try {
     const { signal = new AbortController().signal } = options
     await waitUntil(session, signal, CATCHING_UP_MS, ({ members }) => members.some(isSelf))
-    await refuseUnlessWitness()
+    await refuseUnlessWitness(false)
     return session
   } catch (error) {
     await session.close()
@@ -85,8 +93,10 @@ export async function openIfWorkerExists(
 
 const isSelf = ({ self }: { readonly self: boolean }): boolean => self
 
+/** A plain bundle only gets a warning, because its users choose the runtime. */
 function lacksWorker(): boolean {
-  return !isMacStore() && (dependsOnFuse() || (isBundled() && refreshWorkerArguments() === null))
+  if (isMacStore()) return false
+  return dependsOnFuse() || (isCompiledApplication() && refreshWorkerArguments() === null)
 }
 
 function workerRequired(): QuorateError {

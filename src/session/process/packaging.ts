@@ -6,23 +6,28 @@
 import { join } from "node:path"
 
 import { warnOnce } from "../../io/http/warn-once.ts"
-import { isMacStore, siblingProgramArgument } from "../../io/machine/child-program.ts"
+import {
+  isCompiledApplication,
+  isMacStore,
+  siblingProgramArgument,
+} from "../../io/machine/child-program.ts"
 import {
   AS_REFRESH_WORKER,
   dependsOnFuse,
   refreshWorkerArguments,
 } from "../../member/refresh-worker/start-process.ts"
 
+const LOSES_LOGIN = "a crash during a refresh can lose the login"
 const BLOCKS = "after a crash during a refresh, other devices wait until it starts again"
 const CALL = 'Call runProgram() of "quorate/program" first in the main file'
 
 /** Returns what is missing, with its consequence and remedy. Null if nothing is. */
 export function packagingProblem(): string | null {
   const worker = refreshWorkerArguments()
-  if (isMacStore())
-    return `The Mac App Store's sandbox forbids a refresh worker, so a crash during a refresh can lose the login`
+  if (isMacStore()) return `The Mac App Store's sandbox forbids a refresh worker, so ${LOSES_LOGIN}`
   // Such an application has passed `requireWorker: false`, or is a witness.
-  if (worker === null || dependsOnFuse()) return null
+  if (dependsOnFuse() || (worker === null && isCompiledApplication())) return null
+  if (worker === null) return `This executable has no refresh worker, so ${LOSES_LOGIN}. ${CALL}`
   if (isAppImage()) return `An AppImage's files can vanish when it ends, so ${BLOCKS}`
   if (worker.includes(AS_REFRESH_WORKER)) return null
   return siblingProgramArgument(import.meta.url, "committer") === null

@@ -56,6 +56,15 @@ test("an existing profile needs the worker too, but keeps its key whatever `key`
   expect(await next.getToken()).toMatchObject({ generation: 1 })
 })
 
+test("an existing profile without a login needs the worker before the user logs in", async () => {
+  const options = await newProfile()
+  await (await open(options)).close()
+  becomeElectron()
+
+  await expect(open(options)).rejects.toMatchObject(NO_WORKER)
+  await expect(open({ profile: options.profile })).rejects.toMatchObject(NO_WORKER)
+})
+
 test("an editor's extension needs neither option, and the Mac App Store needs no worker", async () => {
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
   onTestFinished(() => warn.mockRestore())
