@@ -4,6 +4,8 @@
  * runs, so that `--help` and a cached token are fast.
  */
 
+import { existsSync } from "node:fs"
+
 import { Command, CommanderError, Option } from "commander"
 
 import { hasHiddenPart, withUrlAdvice } from "#base/shown-url"
@@ -214,6 +216,11 @@ function profileOf(options: StoreChoice): string {
   const environment = process.env["QUORATE_PROFILE"] ?? ""
   const path = options.profile ?? (environment === "" ? defaultProfileDirectory() : environment)
   if (path === "") throw cliUsageError("--profile must be the path of a directory")
+  if (path.includes("://"))
+    throw cliUsageError(
+      "--profile and QUORATE_PROFILE take the path of a directory, not a URL",
+      "pass a store's URL in QUORATE_STORE or with --store-file",
+    )
   return resolveUserPath(expandProfilePath(path))
 }
 
@@ -229,8 +236,25 @@ function refuseShownUrls(command: Command): void {
 
 /** Errors show the path of a token file, so its content or a URL must not get that far. */
 function refuseContentAsFile({ args: [file = ""], registeredArguments: [first] }: Command): void {
-  if (first?.name() === "file" && /\{\s*"|\n|:\/\//.test(file))
+  if (first?.name() !== "file") return
+  if (/\{\s*"|\n|:\/\//.test(file))
     throw cliUsageError("FILE must be the path of a file, not its content or a URL")
+  if (looksLikeToken(file))
+    throw cliUsageError(
+      "FILE must be the path of a file, not a token",
+      "if it is a path, begin it with ./",
+    )
+}
+
+/**
+ * A token may contain dots and slashes (RFC 6750 §2.1). Unlike a path, it has a long run of other
+ * characters with a digit or a capital, has no extension, and starts at nothing that exists.
+ */
+function looksLikeToken(text: string): boolean {
+  const [start = ""] = text.split(/[/\\]/)
+  const runs = text.match(/[^./\\\s]{16,}/g) ?? []
+  const isPath = /^["']?(?:[./\\~]|[a-z]:[/\\])|\.[a-z]{1,5}\d?["'\s]*$/i.test(text)
+  return !isPath && runs.some((run) => /[\dA-Z]/.test(run)) && !existsSync(start)
 }
 
 /** A URL that is pasted between quotes often brings a space or a line break along. */

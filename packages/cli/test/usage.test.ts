@@ -39,6 +39,10 @@ test.for([
   [[...MCP, "--header", `Authorization: Bearer \${${SECRET}}`], "has no such variable"],
   [["refresh", JSON.stringify({ refresh_token: SECRET }), ...CLIENT], "FILE must be the path"],
   [["adopt", `https://me:${SECRET}@127.0.0.1:1`], "FILE must be the path"],
+  [["refresh", SECRET, ...CLIENT], "not a token"],
+  [["adopt", `eyJhbGciOiJIUzI1NiJ9.e30.${SECRET}`], "not a token"],
+  [["release", `1//0g${SECRET}`], "not a token"],
+  [["status", "--profile", `redis://:${SECRET}@127.0.0.1:1`], "not a URL"],
   [["mcp", "status", SECRET], "must be an http(s) URL"],
   [["set", SECRET, "1"], "no setting called ..."],
 ] as const)("an error does not repeat a secret in the wrong place: %#", async ([argv, text]) => {
@@ -49,6 +53,13 @@ test.for([
   expect(message).toContain(text)
   expect(`${message} ${hint}`).not.toContain(SECRET)
 })
+
+test.for(["tokens", "my-application-credentials", `${SECRET}.json`, `${FOLDER}/${SECRET}`])(
+  "an error shows the ordinary name of a missing file: %#",
+  async (file) => {
+    await expect(runWith("refresh", file, ...CLIENT)).rejects.toThrow(file)
+  },
+)
 
 test("an error about an unknown option names the option without its value", async () => {
   await expect(runWith("token", "--mint-ttl=secret")).rejects.toThrow(
