@@ -102,6 +102,15 @@ test("a request counts although the module is loaded only during it", async () =
   expect(await refresh()).toBe("200")
 })
 
+test("every refresh on AWS Lambda counts", async () => {
+  const { newest, refresh } = await rotated(61_000)
+  vi.stubEnv("AWS_LAMBDA_FUNCTION_NAME", "api")
+  onTestFinished(() => void vi.unstubAllEnvs())
+
+  expect(await refresh()).toMatch(REJECTED)
+  expect(await refresh(newest)).toBe("200")
+})
+
 test("a request over HTTP/2 counts", async () => {
   const { refresh } = await rotated(61_000)
   const server = http2.createServer((_, response) => void refresh().then((r) => response.end(r)))
