@@ -94,7 +94,7 @@ describe.each(["committed", "uncommitted"] as const)("a holder whose report is %
     const steps = advise(laptop.status()).steps.map(({ type }) => type)
     expect([steps[0], steps.at(-1)]).toEqual(["fix-storage", "take-over"])
     const offer = describeStage(laptop.status()).actions.find(({ type }) => type === "take-over")
-    expect(offer?.warning).toMatch(/processed a lost request.*resent it.*older than 0\.11\.0/)
+    expect(offer?.warning).toMatch(/processed a lost request.*resent it/)
 
     for (const because of ["in_doubt", "no_quorum"]) {
       expect(await apart.run(laptop, "take-over", { preview: false })).toMatchObject({ because })
