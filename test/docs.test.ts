@@ -75,6 +75,12 @@ describe("pages", () => {
     ).toEqual([])
   })
 
+  test("the limits and the remedies need no page of the internals", () => {
+    const pages = ["docs/reference/limits.md", "docs/troubleshooting.md"]
+
+    expect(pages.filter((path) => page(path).includes("internals/"))).toEqual([])
+  })
+
   test("every page of an optional part is in their list", () => {
     const list = page("docs/optional-parts.md")
     const parts = PAGES.filter((path) => path.startsWith("packages/"))

@@ -43,7 +43,7 @@ const INTRODUCTIONS: Readonly<Record<string, string>> = {
     "the invitation's `ticket` to [`openSession`](#opensession).",
   Repair:
     "quorate recovers from most failures by itself. These calls are for those that need a " +
-    "decision: see [Disaster recovery](../guides/disaster-recovery.md).",
+    "decision: see [Troubleshooting](../troubleshooting.md).",
   Errors:
     "Handle an error by its `kind`, and show it with `describeError`. Use its `code` only to " +
     "single out one case.",
