@@ -126,6 +126,16 @@ export function parseOriginsOption({ origins }: { readonly origins?: unknown }):
   return parseOrigins(origins)
 }
 
+/** @throws QuorateError `INVALID_OPTIONS`. */
+export function parseFailFastOption({
+  failFast = false,
+}: {
+  readonly failFast?: unknown
+}): boolean {
+  if (typeof failFast === "boolean") return failFast
+  throw wrongOptions("failFast: must be true or false")
+}
+
 /**
  * Returns the target that the options name, or null if they name none.
  *

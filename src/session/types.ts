@@ -87,6 +87,8 @@ export interface GatewaySessionOptions {
   }
   /** See {@link SessionOptions.origins}. */
   readonly origins?: readonly (string | URL)[] | undefined
+  /** See {@link SessionOptions.failFast}. */
+  readonly failFast?: boolean | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }
@@ -114,6 +116,8 @@ export interface FollowerSessionOptions {
   readonly follow: FollowedTool
   /** See {@link SessionOptions.origins}. */
   readonly origins?: readonly (string | URL)[] | undefined
+  /** See {@link SessionOptions.failFast}. */
+  readonly failFast?: boolean | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }

@@ -99,6 +99,7 @@ export async function sessionOf(
     coordinator,
     clock: systemClock,
     origins: fleet.origins,
+    failFast: fleet.settings.failFast,
     provider,
     sharedSecret: () => coordinator.clientSecret(),
     ...(canRecoverFrom && { canRecoverFrom }),

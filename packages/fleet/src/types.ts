@@ -70,6 +70,8 @@ export interface FleetSessionOptions {
   readonly lastResort?: "ask" | "resend" | undefined
   /** See {@link SessionOptions.origins}. */
   readonly origins?: readonly (string | URL)[] | undefined
+  /** See {@link SessionOptions.failFast}. */
+  readonly failFast?: boolean | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }

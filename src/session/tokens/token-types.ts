@@ -84,7 +84,7 @@ export interface GetTokenOptions extends TokenTarget {
    * for a quorum fails after 5 s if too few voters can be reached, and an election among devices
    * after 15 s. Without this option, quorate retries until `timeoutMs` has elapsed.
    *
-   * @defaultValue false
+   * @defaultValue the session's option `failFast`
    */
   readonly failFast?: boolean | undefined
 }

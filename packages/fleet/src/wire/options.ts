@@ -30,6 +30,7 @@ export interface FleetSettings {
   readonly lastResort: "ask" | "resend" | null
   /** As given. `parseOrigins` checks them. */
   readonly origins?: unknown
+  readonly failFast?: boolean | undefined
 }
 
 const address = z
@@ -85,6 +86,7 @@ const options = (isMany: boolean) =>
     // the store. So a process sends again by itself only if its own journals have all requests.
     lastResort: z.literal(["ask", "resend"]).optional(),
     origins: z.unknown().optional(),
+    failFast: z.boolean().optional(),
     log: z.custom((value) => typeof value === "function", "must be a function").optional(),
   })
 
@@ -106,5 +108,6 @@ export function parseFleetOptions(given: unknown, isMany: boolean): FleetSetting
     provider: choice,
     lastResort,
     origins: data.origins,
+    failFast: data.failFast,
   }
 }

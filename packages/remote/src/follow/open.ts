@@ -11,7 +11,12 @@ import { openLog } from "#internal/io/machine/log"
 import { readFollowedFile, watchFollowedFile } from "#files/followed-file"
 import { OtherToolCoordinator, type ToolToken } from "./coordinator.ts"
 import { containsAccessToken, readBorrowedToken } from "./token.ts"
-import { parseLogOption, parseOriginsOption, wrongOptions } from "#internal/session/check-options"
+import {
+  parseFailFastOption,
+  parseLogOption,
+  parseOriginsOption,
+  wrongOptions,
+} from "#internal/session/check-options"
 import { logEvents } from "#internal/session/status/log-events"
 import { ClusterSession } from "#internal/session/session"
 import type { FollowedTool, Session } from "#api/types"
@@ -24,6 +29,7 @@ const POINTER = /^(?:\/(?:[^~/]|~[01])*)*$/
 export async function followTool(options: object): Promise<Session> {
   const { path, read = "" } = toolOf(options)
   const origins = parseOriginsOption(options)
+  const failFast = parseFailFastOption(options)
   const source = new OtherToolCoordinator({
     clock: systemClock,
     read: () => tokenIn(path, read),
@@ -36,7 +42,14 @@ export async function followTool(options: object): Promise<Session> {
     resume: () => source.resume(),
   }
   const release = (): void => {}
-  return new ClusterSession({ coordinator, clock: systemClock, origins, provider: null, release })
+  return new ClusterSession({
+    coordinator,
+    clock: systemClock,
+    origins,
+    failFast,
+    provider: null,
+    release,
+  })
 }
 
 function tokenIn(path: string, read: NonNullable<FollowedTool["read"]>): ToolToken {
@@ -59,7 +72,13 @@ function tokenIn(path: string, read: NonNullable<FollowedTool["read"]>): ToolTok
 }
 
 function toolOf(options: object): FollowedTool {
-  const { follow, log: _, origins: __, ...others } = options as Readonly<Record<string, unknown>>
+  const {
+    follow,
+    failFast: _,
+    log: __,
+    origins: ___,
+    ...others
+  } = options as Readonly<Record<string, unknown>>
   const { path, read, ...more } = follow as Readonly<Record<string, unknown>>
   const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `follow.${key}`)]
   if (unknown.length > 0)

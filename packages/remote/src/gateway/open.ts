@@ -8,7 +8,12 @@ import { systemClock } from "#internal/io/machine/clock"
 import { openLog } from "#internal/io/machine/log"
 import { gatewayAddressProblem, type GatewayAddress } from "./connection.ts"
 import { GatewayCoordinator } from "./coordinator.ts"
-import { parseLogOption, parseOriginsOption, wrongOptions } from "#internal/session/check-options"
+import {
+  parseFailFastOption,
+  parseLogOption,
+  parseOriginsOption,
+  wrongOptions,
+} from "#internal/session/check-options"
 import { keepAliveDuring } from "#internal/session/keep-alive"
 import { logEvents } from "#internal/session/status/log-events"
 import { ClusterSession } from "#internal/session/session"
@@ -20,6 +25,7 @@ import { withoutMember } from "../without-member.ts"
 export async function openThroughGateway(options: object): Promise<Session> {
   const address = addressOf(options)
   const origins = parseOriginsOption(options)
+  const failFast = parseFailFastOption(options)
   const source = new GatewayCoordinator({ address, clock: systemClock })
   logEvents(source, openLog(parseLogOption(options)))
   await keepAliveDuring(source.start())
@@ -27,6 +33,7 @@ export async function openThroughGateway(options: object): Promise<Session> {
     coordinator: withoutMember(source, needsProfile),
     clock: systemClock,
     origins,
+    failFast,
     provider: null,
     via: "gateway",
     release: () => {},
@@ -34,7 +41,13 @@ export async function openThroughGateway(options: object): Promise<Session> {
 }
 
 function addressOf(options: object): GatewayAddress {
-  const { cluster, log: _, origins: __, ...others } = options as Readonly<Record<string, unknown>>
+  const {
+    cluster,
+    failFast: _,
+    log: __,
+    origins: ___,
+    ...others
+  } = options as Readonly<Record<string, unknown>>
   const { gateway: url, secret, ...more } = cluster as Readonly<Record<string, unknown>>
   const unknown = [...Object.keys(others), ...Object.keys(more).map((key) => `cluster.${key}`)]
   if (unknown.length > 0)
