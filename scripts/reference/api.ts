@@ -27,7 +27,7 @@ const TASKS: Readonly<Record<string, string>> = {
   "Session options": `SessionOptions ProviderOptions ClusterOptions KeyHolder Session`,
   Tokens: `session.idToken session.peekToken session.for GetTokenOptions Token IdTokenOptions IdToken
     TokenTarget TargetSession requestHeaders RequestLine`,
-  Logins: `session.login session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
+  Logins: `session.login session.catchUp session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
     TokenResponse LogoutOptions LoginEnd`,
   Status: `describeStage StageDescription StageAction ClusterStatus Stage MemberStatus IfClosed
     SessionEvent AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language

@@ -24,7 +24,7 @@ export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => P
 
 export interface SessionHandover {
   /** See `Administration.catchUp`. */
-  catchUp(): Promise<void>
+  readNews(): Promise<void>
   /**
    * Waits until the status includes everything that was committed before the call.
    *

@@ -42,7 +42,7 @@ import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
 import { hasStoredLogin, waitForNewsAfterRejection } from "./login/stored-login.ts"
 import { type ProviderDependencies, SessionProvider } from "./login/session-provider.ts"
 import { parseGivenTokens } from "./login/given-tokens.ts"
-import { confirmState } from "./login/confirm-state.ts"
+import { confirmState, tryToCatchUp } from "./login/confirm-state.ts"
 import { removeAbsent } from "./devices/remove-absent.ts"
 import { removeMember } from "./devices/remove-member.ts"
 import { setupResult } from "./devices/setup-result.ts"
@@ -216,6 +216,14 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   #relation(): ClientRelation {
     return this.#provider.relationOf(this.#unfiltered.token())
+  }
+
+  async catchUp(): Promise<boolean> {
+    this.alive()
+    const { clock, coordinator, invite } = this.#parts
+    if (invite === undefined)
+      throw usageError("USAGE", "only a member of the cluster can catch up with it")
+    return keepAliveDuring(tryToCatchUp(coordinator, clock, this.#closing.signal))
   }
 
   takeRedirect(url: string): boolean {
@@ -457,7 +465,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   // -- for packages: see `SessionHandover` ------------------------------------------------------
 
-  async catchUp(): Promise<void> {
+  async readNews(): Promise<void> {
     await this.#parts.coordinator.catchUp()
   }
 

@@ -192,6 +192,16 @@ export interface Session {
    */
   ensureLogin(options?: EnsureLoginOptions): Promise<void>
   /**
+   * Fetches what the other devices have committed, such as a new login or a logout. Call it before
+   * a short command that writes, which could otherwise act as the previous account. It asks a
+   * quorum, which may include the storage witness, or a fleet's store, and takes at most 10 s. A
+   * cluster's only voter asks nobody.
+   *
+   * @returns false if they couldn't be reached. The token may then belong to an earlier login.
+   * @throws QuorateError `USAGE` through a gateway and with `follow`.
+   */
+  catchUp(): Promise<boolean>
+  /**
    * Asks the user to log in, in this machine's browser or with the device flow. Resolves when the
    * cluster has committed the login. If another device logs in first, resolves with the token of
    * that login.

@@ -132,3 +132,36 @@ test(
     expect(as.counters().tokensSentTwice).toBe(0)
   },
 )
+
+test("a short command acts as the account that the other device has switched to", async () => {
+  const { as, desk, laptop } = await home()
+  const { url } = await startBucket()
+  const witnessKeys = { accessKeyId: "key", secretAccessKey: "secret" }
+  const more = { cluster: { ...cluster, witnessStorage: url, witnessKeys }, origins: [as.issuer] }
+  const { session: first } = await loggedIn(as, { ...desk, ...more })
+  const invitation = await first.invite()
+  const second = await open({ ...laptop, ...more, ticket: invitation.ticket })
+  await invitation.completed()
+  await second.close()
+  const { accessToken } = await first.login(await as.mint({ accountId: "bob" }))
+  await first.close()
+  const post = await printed<Promise<number>>("post")
+  const send = vi.spyOn(globalThis, "fetch")
+  onTestFinished(() => send.mockRestore())
+
+  await post({ ...laptop, ...more }, as.userinfoEndpoint, "")
+
+  const [, init] = send.mock.calls.find(([to]) => to === as.userinfoEndpoint) ?? []
+  expect(new Headers(init?.headers).get("authorization")).toBe(`Bearer ${accessToken}`)
+})
+
+test("an IPC client catches up through its primary process, and a single device needs nobody", async () => {
+  const { as, desk, laptop } = await home()
+  const { session: voter } = await loggedIn(as, desk)
+  await open({ ...laptop, ticket: (await voter.invite()).ticket })
+  const client = await open(laptop)
+  await vi.waitFor(async () => expect(await client.catchUp()).toBe(true))
+  const { session: alone } = await loggedIn(as)
+
+  expect(await alone.catchUp()).toBe(true)
+})

@@ -229,6 +229,41 @@ test.for(["logout", "revoke"] as const)(
   },
 )
 
+describe("catchUp", () => {
+  const catchUp = ({ desk, home }: Apart): Promise<boolean> =>
+    home.finish(desk.application.session.catchUp())
+
+  test("brings a logout that only the storage has", async () => {
+    const apart = await idleDesk()
+    await apart.run(apart.laptop, "logout", {})
+    await apart.home.runFor(10_000)
+    apart.off(apart.laptop)
+    const { shared } = apart.desk.application
+    expect(shared.token()).not.toBeNull()
+
+    expect(await catchUp(apart)).toBe(true)
+    expect(shared.token()).toBeNull()
+  })
+
+  test("writes nothing, says early that the storage is away, and notices its return", async () => {
+    const apart = await idleDesk()
+    const { clock } = apart.desk.application.shared
+    const { counts, refusal } = apart.storage
+    await catchUp(apart)
+    const { writes } = counts
+    expect(await catchUp(apart)).toBe(true)
+    expect(counts.writes).toBe(writes)
+
+    failStorage(apart)
+    const startMs = clock.nowMs()
+    expect(await catchUp(apart)).toBe(false)
+    expect(clock.nowMs() - startMs).toBeLessThan(3_000)
+
+    apart.storage.refusal = refusal
+    expect(await catchUp(apart)).toBe(true)
+  })
+})
+
 describe("a takeover", () => {
   test("has a preview that shows the lock that only the storage knew", async () => {
     const apart = await idleDesk()

@@ -185,3 +185,10 @@ test.each([
     })
   },
 )
+
+test("a session that follows a tool takes `failFast`, and has no cluster to catch up with", async () => {
+  const session = await openSession({ follow: { path: new Tool().path }, failFast: true })
+  onTestFinished(() => session.close())
+
+  await expect(session.catchUp()).rejects.toMatchObject({ code: "USAGE" })
+})

@@ -1,9 +1,11 @@
 /**
- * The waits of an interactive login for its cluster. The user isn't asked without a quorum, because
- * the cluster could not store the login.
+ * The waits for the cluster's current state. An interactive login doesn't ask the user without a
+ * quorum, because the cluster could not store the login.
  */
 
 import { isQuorateError } from "../../core/base/errors.ts"
+import { withTimeoutOrNull } from "../../core/base/wait.ts"
+import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { raceWithAbort } from "../keep-alive.ts"
 import { isReady, waitUntil } from "../status/wait-for-status.ts"
@@ -13,6 +15,8 @@ type Cluster = Pick<Coordinator, "catchUp" | "confirmState" | "status"> &
 
 /** How long to wait for a coordinator that can't confirm its state, in ms. */
 const READY_MS = 10_000
+/** The longest wait of `Session.catchUp`, in ms. */
+const CATCH_UP_MS = 10_000
 /** The pause between two searches for a quorum, in ms. */
 const SEARCH_PAUSE_MS = 1_000
 
@@ -31,6 +35,20 @@ export async function confirmState(cluster: Cluster, ended: AbortSignal): Promis
     // The election at a slow storage witness may have used up the time.
     return cluster.status().quorum && confirmState(cluster, ended)
   }
+}
+
+/** See `Session.catchUp`. The limit also covers a primary process that doesn't respond. */
+export async function tryToCatchUp(
+  cluster: Cluster,
+  clock: Clock,
+  closed: AbortSignal,
+): Promise<boolean> {
+  if (cluster.status().cause === "removed") return false
+  const attempt = cluster.confirmState(true).catch((error: unknown) => {
+    if (isQuorateError(error) && error.kind === "retryable") return false
+    throw error
+  })
+  return (await raceWithAbort(withTimeoutOrNull(clock, CATCH_UP_MS, attempt), closed)) === true
 }
 
 /** A fleet can't confirm. */
