@@ -77,6 +77,8 @@ export interface SessionDependencies extends TokenSessionParts, ProviderDependen
   readonly coordinator: Coordinator
   /** The application's keys for the bucket of a storage witness. */
   readonly witnessKeys?: BucketKeys | undefined
+  /** The application's SSH command for the repository of a storage witness. */
+  readonly witnessSshCommand?: string | undefined
   /**
    * Makes an invitation. Absent if this program isn't a member and so has no profile to invite to.
    */
@@ -373,7 +375,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const before = this.status()
     const { vote = false } = options
     if (typeof vote !== "boolean") throw usageError("INVALID_OPTIONS", "vote: must be a boolean")
-    const request = { ...witnessRequest(url, this.#parts.witnessKeys), ...(vote && { vote }) }
+    const { witnessKeys, witnessSshCommand } = this.#parts
+    const request = {
+      ...witnessRequest(url, witnessKeys, witnessSshCommand),
+      ...(vote && { vote }),
+    }
     const setup = raceWithAbort(this.#parts.coordinator.run("witness-storage", request), signal)
     await keepAliveDuring(setup.then(() => waitForWitness(this, before, signal, { vote })))
   }

@@ -1,14 +1,19 @@
-/** What the setup of a bucket takes from the environment of the process that asks for it. */
+/** What the setup of a storage witness takes from the process that asks for it. */
 
 import { usageError } from "../../core/base/errors.ts"
+import type { CommandArgument } from "../../core/ports/commands.ts"
 import type { BucketKeys } from "../../core/ports/witness-storage.ts"
+import { isSshCommand, SSH_COMMAND_RULE } from "../wire/options/witness-url.ts"
 
 /** Returns the argument of the command `witness-storage`. The member has another environment. */
 export function witnessRequest(
   pasted: string,
   given?: BucketKeys,
-): { url: string; keys?: BucketKeys } {
+  sshCommand?: string,
+): CommandArgument<"witness-storage"> {
   // An IPC client hasn't checked its options.
+  if (sshCommand !== undefined && !isSshCommand(sshCommand))
+    throw usageError("INVALID_OPTIONS", `cluster.witnessSshCommand: ${SSH_COMMAND_RULE}`)
   if (given !== undefined && !fitsIntoHeaders(given))
     throw usageError(
       "INVALID_OPTIONS",
@@ -16,7 +21,7 @@ export function witnessRequest(
     )
   const url = pasted.trim()
   const keys = isBucket(url) ? (given ?? environmentKeys()) : null
-  return { url: withEnvironment(url), ...(keys && { keys }) }
+  return { url: withEnvironment(url), ...(keys && { keys }), ...(sshCommand && { sshCommand }) }
 }
 
 export function isBucket(url: string): boolean {

@@ -16,7 +16,7 @@ export interface Handover {
   readonly key: string
   readonly policy: RefreshPolicy
   /** The options that the profile doesn't store. */
-  readonly cluster: Pick<ClusterOptions, "mdns" | "relay" | "witnessKeys">
+  readonly cluster: Pick<ClusterOptions, "mdns" | "relay" | "witnessKeys" | "witnessSshCommand">
   /** All variables, because git's credential helpers and SSH commands may need any of them. */
   readonly environment: Readonly<Record<string, string>>
   /** A command follows the proxy variables in its own way. */
@@ -29,12 +29,17 @@ const ENVIRONMENT_BYTES_MAX = 131_072
 export function encodeHandover(
   cipher: AtRestCipher,
   policy: RefreshPolicy,
-  { mdns, relay, relayAsWitness, witnessKeys }: SessionSettings["cluster"],
+  { mdns, relay, relayAsWitness, witnessKeys, witnessSshCommand }: SessionSettings["cluster"],
 ): Uint8Array {
   const handover: Handover = {
     key: Buffer.from(cipher.exportKey()).toString("base64"),
     policy,
-    cluster: { mdns, relay: relay === relayAsWitness ? relay : undefined, witnessKeys },
+    cluster: {
+      mdns,
+      relay: relay === relayAsWitness ? relay : undefined,
+      witnessKeys,
+      witnessSshCommand,
+    },
     environment: boundedEnvironment({
       ...process.env,
       // With absolute paths, because the committer runs in another directory.

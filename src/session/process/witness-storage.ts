@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from "node:util"
 import { QuorateError, tryOrNull } from "../../core/base/errors.ts"
 import type { CommandArgument } from "../../core/ports/commands.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import type { BlobName } from "../../core/ports/storage.ts"
 import {
   type BucketKeys,
   StorageError,
@@ -51,6 +52,12 @@ interface SavedKeys {
   readonly keys?: BucketKeys | undefined
 }
 
+/** How this device authenticates to a storage. */
+interface Access {
+  readonly keys: () => readonly BucketKeys[]
+  readonly sshCommand: string | undefined
+}
+
 interface Objects {
   readonly object: WitnessStorage
   readonly probe: WitnessStorage
@@ -60,6 +67,7 @@ interface Objects {
 
 const URL_BLOB = "witness-url"
 const KEYS_BLOB = "witness-keys"
+const SSH_BLOB = "witness-ssh"
 /** The longest time for one read or write, in ms. */
 const CALL_MS = 20_000
 
@@ -70,6 +78,7 @@ const CALL_MS = 20_000
  * @param givenKeys the keys in those options. They are saved once they have worked, so that the
  *   profile's other processes can use the bucket too.
  * @param profile its real path.
+ * @param givenCommand the SSH command in those options. It is saved like the keys.
  */
 export function useWitnessStorage<T extends MemberOptions>(
   options: T,
@@ -77,14 +86,18 @@ export function useWitnessStorage<T extends MemberOptions>(
   given: string | null,
   givenKeys: BucketKeys | undefined,
   profile: string,
+  givenCommand?: string,
 ): T {
-  const saved = savedUrl(options, atRest)
+  const saved = savedText(URL_BLOB, options, atRest)
   const url = given === null ? saved : completeUrl(given)
   if (url === null) return options
   const closing = new AbortController()
   const keys = givenKeys === undefined ? knownKeys(url, options, atRest) : () => [givenKeys]
   let hasNewKeys = isBucket(url) && !areKeysSaved({ url, keys: givenKeys }, options, atRest)
-  const next = objectsAt(url, keys, options, closing.signal, profile)
+  const savedCommand = savedText(SSH_BLOB, options, atRest) ?? undefined
+  let newCommand = givenCommand === savedCommand ? undefined : givenCommand
+  const sshCommand = givenCommand ?? savedCommand
+  const next = objectsAt(url, { keys, sshCommand }, options, closing.signal, profile)
   let isChecked = url === saved
   let warning: StorageWarning | undefined
   let previous: SavedStorage | null = null
@@ -104,7 +117,7 @@ export function useWitnessStorage<T extends MemberOptions>(
       if (saved === null || isChecked) return
       const old = objectsAt(
         saved,
-        knownKeys(saved, options, atRest, givenKeys),
+        { keys: knownKeys(saved, options, atRest, givenKeys), sshCommand },
         options,
         closing.signal,
       )
@@ -117,13 +130,15 @@ export function useWitnessStorage<T extends MemberOptions>(
         if (previous === null) await check()
         else if (await previous.mustStay()) return previous.read()
         writeNote(options.storage, { isNewUrl: true })
-        saveUrl(url, options, atRest)
+        saveText(URL_BLOB, url, options, atRest)
         isChecked = true
         previous = null
       }
       const found = await next.object.read()
       if (hasNewKeys) saveKeys({ url, keys: givenKeys }, options, atRest)
+      if (newCommand !== undefined) saveText(SSH_BLOB, newCommand, options, atRest)
       hasNewKeys = false
+      newCommand = undefined
       // Not earlier, because a network drive that doesn't respond would block this process.
       warning ??= pathWarning(url)
       return found
@@ -147,7 +162,8 @@ export async function setUpWitnessStorage(
   given: CommandArgument<"witness-storage">,
   profile: string,
 ): Promise<boolean> {
-  const request = { url: completeUrl(given.url), keys: given.keys, vote: given.vote }
+  const { keys, sshCommand, url, vote } = given
+  const request = { url: completeUrl(url), keys, sshCommand, vote }
   return runLatestSetup(member, request, (replaced) =>
     setUp(member, atRest, request, replaced, profile),
   )
@@ -156,7 +172,7 @@ export async function setUpWitnessStorage(
 async function setUp(
   member: Member,
   atRest: AtRestCipher,
-  { keys, url, vote = false }: CommandArgument<"witness-storage">,
+  { keys, sshCommand: givenCommand, url, vote = false }: CommandArgument<"witness-storage">,
   replaced: AbortSignal,
   profile: string,
 ): Promise<boolean> {
@@ -164,8 +180,10 @@ async function setUp(
   const device = new WitnessRunnerView(member)
   device.throwUnlessReady()
   if (vote) device.throwUnlessMayVote()
-  const saved = savedUrl(context, atRest)
+  const saved = savedText(URL_BLOB, context, atRest)
   const isNewUrl = url !== saved
+  const savedCommand = savedText(SSH_BLOB, context, atRest) ?? undefined
+  const sshCommand = givenCommand ?? savedCommand
   // A witness that was just removed loses its votes at the saved URL.
   const hasRemovedVoter = (): boolean =>
     device.witness === null && device.raft.config.voters.some(isStorageWitness)
@@ -174,11 +192,22 @@ async function setUp(
   const check = async (candidates: () => readonly BucketKeys[]): Promise<void> => {
     const closing = new AbortController()
     const ended = AbortSignal.any([closing.signal, replaced])
-    const next = objectsAt(url, candidates, context, ended, isNewUrl ? profile : undefined)
+    const next = objectsAt(
+      url,
+      { keys: candidates, sshCommand },
+      context,
+      ended,
+      isNewUrl ? profile : undefined,
+    )
     const { object, checkProbe } = next
     const isRightStorage = async (): Promise<boolean> => {
       if (saved === null) return !device.hasVotingWitness || (await object.read()) !== null
-      const old = objectsAt(saved, knownKeys(saved, context, atRest, keys), context, ended)
+      const old = objectsAt(
+        saved,
+        { keys: knownKeys(saved, context, atRest, keys), sshCommand },
+        context,
+        ended,
+      )
       return maySwitch(device, urlChange(old, next), true)
     }
     try {
@@ -210,12 +239,16 @@ async function setUp(
     })
   replaced.throwIfAborted()
   const isRunning = device.witness !== null && member.status().storageWitness === "ok"
-  const isSaved = !isNewUrl && areKeysSaved({ url, keys: newKeys }, context, atRest)
+  const isSaved =
+    !isNewUrl &&
+    sshCommand === savedCommand &&
+    areKeysSaved({ url, keys: newKeys }, context, atRest)
   if (isRunning && isSaved && (device.votes || !vote)) return false
   if (vote) writeNote(context.storage, { wantsVote: true })
   writeNote(context.storage, { mayAdd: true, ...(isNewUrl && { isNewUrl }) })
   if (isNewUrl || newKeys !== undefined) saveKeys({ url, keys: newKeys }, context, atRest)
-  saveUrl(url, context, atRest)
+  if (givenCommand !== undefined) saveText(SSH_BLOB, givenCommand, context, atRest)
+  saveText(URL_BLOB, url, context, atRest)
   return true
 }
 
@@ -241,7 +274,7 @@ function throwIfOwnToken(url: string, { login }: Member): void {
  */
 function objectsAt(
   url: string,
-  keys: () => readonly BucketKeys[],
+  { keys, sshCommand }: Access,
   { crypto, founders: { clusterId }, log, self }: Device,
   closing: AbortSignal,
   guarded?: string,
@@ -258,7 +291,7 @@ function objectsAt(
       withCallLog(
         isBucket(url)
           ? s3Storage(url, name, deadline, keys)
-          : gitStorage(url, name, deadline, { closing, variables }),
+          : gitStorage(url, name, deadline, { closing, sshCommand, variables }),
         log,
       ),
       closing,
@@ -315,13 +348,13 @@ function saveKeys(saved: SavedKeys, { storage }: Device, atRest: AtRestCipher): 
   storage.writeBlob(KEYS_BLOB, atRest.seal(Buffer.from(JSON.stringify(saved)), KEYS_BLOB))
 }
 
-function savedUrl({ storage }: Device, atRest: AtRestCipher): string | null {
-  const sealed = storage.readBlob(URL_BLOB)
-  return sealed === null ? null : Buffer.from(atRest.open(sealed, URL_BLOB)).toString()
+function savedText(name: BlobName, { storage }: Device, atRest: AtRestCipher): string | null {
+  const sealed = storage.readBlob(name)
+  return sealed === null ? null : Buffer.from(atRest.open(sealed, name)).toString()
 }
 
-function saveUrl(url: string, { storage }: Device, atRest: AtRestCipher): void {
-  storage.writeBlob(URL_BLOB, atRest.seal(Buffer.from(url), URL_BLOB))
+function saveText(name: BlobName, text: string, { storage }: Device, atRest: AtRestCipher): void {
+  storage.writeBlob(name, atRest.seal(Buffer.from(text), name))
 }
 
 function elsewhere(): QuorateError {

@@ -51,7 +51,7 @@ export function foundAgain(
 }
 
 /** With these and no note, the new cluster adds a witness of its own in the same storage. */
-const WITNESS_BLOBS = ["witness-url", "witness-keys"] as const
+const WITNESS_BLOBS = ["witness-url", "witness-keys", "witness-ssh"] as const
 
 /**
  * Like {@link openOrCreateKey}. But if a key holder has lost the key of an untouched profile, the
