@@ -7,10 +7,14 @@
  */
 
 import { once } from "node:events"
+import { mkdtempSync, rmSync } from "node:fs"
 import { createServer, type Server } from "node:http"
 import type { AddressInfo } from "node:net"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import type { Provider } from "oidc-provider"
 import { grantForLogin } from "./grants.ts"
+import { visit } from "./person.ts"
 import { createTally, type Tally } from "./tally.ts"
 import { CLIENTS, createProvider, refusal, SCOPE } from "./provider.ts"
 import { TokenStore } from "./store.ts"
@@ -26,6 +30,8 @@ import type {
 export type * from "./types.ts"
 
 const HOST = "127.0.0.1"
+/** `storeNotesDirectory` recognises such a profile, and keeps its notes out of the home. */
+const PROFILE_PREFIX = "quorate-throwaway-"
 
 /**
  * Starts the server, and resolves once it is listening.
@@ -54,6 +60,7 @@ export async function startAuthorizationServer(
   watchTokenRequests(provider, { knobs, options, tally, store })
   const handle = provider.callback()
   server.on("request", (request, response) => void handle(request, response))
+  const profiles: string[] = []
 
   return {
     issuer,
@@ -65,6 +72,13 @@ export async function startAuthorizationServer(
     clients: CLIENTS,
     knobs,
     mint: (mintOptions = {}) => mint(provider, store, tally, mintOptions, options.apiScopes),
+    completeLogin: (url) => completeLogin(url, issuer),
+    sessionOptions() {
+      const profile = mkdtempSync(join(tmpdir(), PROFILE_PREFIX))
+      profiles.push(profile)
+      const { clientId } = CLIENTS.public
+      return { profile, provider: { issuer, clientId }, origins: [issuer], key: "file" }
+    },
     counters: () => tally.counters(),
     numberOf: (refreshToken) => tally.knows(refreshToken),
     isAlive: (refreshToken) => store.isCurrent(refreshToken),
@@ -73,12 +87,21 @@ export async function startAuthorizationServer(
       if (offline) await shut(server)
       else if (!server.listening) await listen(server, port)
     },
-    close() {
+    async close() {
       // Ends the delays. Requests that still wait get no response.
       Object.assign(knobs, { delayBeforeCommitMs: 0, delayAfterCommitMs: 0 })
-      return shut(server)
+      await shut(server)
+      for (const path of profiles) rmSync(path, { recursive: true, force: true, maxRetries: 5 })
     },
   }
+}
+
+async function completeLogin(url: string, issuer: string): Promise<void> {
+  const isOwn = (page: string): boolean => URL.parse(page)?.origin === issuer
+  if (!isOwn(url)) throw new TypeError(`completeLogin opens only the pages of ${issuer}`)
+  const last = await visit(url)
+  if (isOwn(last.url) && last.status >= 400)
+    throw new Error(`the login page failed with ${last.status}: check the client and redirect URI`)
 }
 
 function initialKnobs(options: AuthorizationServerOptions): AuthorizationServerKnobs {

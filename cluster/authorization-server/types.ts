@@ -211,6 +211,18 @@ export interface MintedTokens {
   readonly scope: string
 }
 
+/** Options for `openSession`. */
+export interface TestSessionOptions {
+  /** A new directory for temporary files. */
+  readonly profile: string
+  /** This server and its public client. */
+  readonly provider: { readonly issuer: string; readonly clientId: string }
+  /** This server's origin. */
+  readonly origins: readonly string[]
+  /** The key is in the profile. */
+  readonly key: "file"
+}
+
 export interface AuthorizationServer {
   /** `http://127.0.0.1:PORT`. The metadata is served at both well-known URLs. */
   readonly issuer: string
@@ -236,6 +248,17 @@ export interface AuthorizationServer {
   readonly knobs: AuthorizationServerKnobs
   /** Creates a grant without a browser. */
   mint(options?: MintOptions): Promise<MintedTokens>
+  /**
+   * Completes a login page of this server as the user `ada`. Pass it as `openBrowser`, or call it
+   * with the `completeUrl` of the device flow.
+   */
+  completeLogin(this: void, url: string): Promise<void>
+  /**
+   * Returns options for `openSession` with this server and a new, temporary profile, which uses
+   * neither the keychain nor the home directory. Close the session first, because `close` deletes
+   * the profile.
+   */
+  sessionOptions(): TestSessionOptions
   /** Returns what the server has counted so far. */
   counters(): AuthorizationServerCounters
   /** Returns the number of a refresh token that this server has seen. */
@@ -251,6 +274,6 @@ export interface AuthorizationServer {
    * If true, closes all connections and refuses new ones. If false, listens again on the same port.
    */
   setOffline(offline: boolean): Promise<void>
-  /** Stops the server. */
+  /** Stops the server, and deletes the profiles of `sessionOptions`. */
   close(): Promise<void>
 }
