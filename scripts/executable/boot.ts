@@ -7,9 +7,13 @@
 
 import { writeFileSync } from "node:fs"
 import { getAssetKeys, getRawAsset } from "node:sea"
+import { Script } from "node:vm"
 
-import { type Exports, runScript } from "../../packages/cli/src/compiled-code.ts"
 import type { programs } from "./main.ts"
+
+type Exports = Readonly<Record<string, unknown>>
+/** A script within the text of `wrapper.ts`. */
+type Wrapped = (exports: Exports, require: (id: string) => unknown, module: object) => void
 
 /**
  * Where to save compiled code. Only the executable that the build runs for its warm-up has such a
@@ -32,17 +36,15 @@ const CACHE_OF: Readonly<Record<string, string>> = {
 function load(name: string, cache: string): Exports {
   // The sources are ASCII, which V8 keeps in one byte per character.
   const source = Buffer.from(getRawAsset(`${name}.js`)).toString("latin1")
-  const { exports, script } = runScript({
-    source,
-    filename: `${name}.js`,
-    compiled: compiledCode(cache),
-    require: (id) => (id === "./main.js" ? loadMain() : builtin(id)),
-  })
+  const script = new Script(source, { filename: `${name}.js`, cachedData: compiledCode(cache) })
+  const module: { exports: Exports } = { exports: {} }
+  const wrapped = script.runInThisContext() as Wrapped
+  wrapped(module.exports, (id) => (id === "./main.js" ? loadMain() : builtin(id)), module)
   if (WARM_UP_DIRECTORY !== null) {
     const path = `${WARM_UP_DIRECTORY}/${cache}.cache`
     process.on("exit", () => writeFileSync(path, script.createCachedData()))
   }
-  return exports
+  return module.exports
 }
 
 /**
@@ -60,9 +62,9 @@ function loadMain(): Exports {
   return load("main", CACHE_OF[command] ?? "status")
 }
 
-function compiledCode(cache: string): Buffer | null {
+function compiledCode(cache: string): Buffer | undefined {
   const name = `${cache}.cache`
-  return getAssetKeys().includes(name) ? Buffer.from(getRawAsset(name)) : null
+  return getAssetKeys().includes(name) ? Buffer.from(getRawAsset(name)) : undefined
 }
 
 const [, , first = ""] = process.argv

@@ -3,9 +3,9 @@
 import { build, type BuildOptions, type Metafile, type Plugin } from "esbuild"
 
 import packageJson from "../../package.json" with { type: "json" }
-import { WRAPPER } from "../../packages/cli/src/compiled-code.ts"
 import { withSenderProgram } from "../sender-program.ts"
 import { ROOT } from "../../cluster/programs.ts"
+import { WRAPPER } from "./wrapper.ts"
 
 export interface Scripts {
   /** Source by file name. */

@@ -1,10 +1,18 @@
 // @module-tag long
 
-// Tests what only the packed package does: it has its own cache of compiled code, bundled
-// dependencies, and few files (see `scripts/bundle.ts`).
+// Tests what only the packed package does: it has a compile cache, bundled dependencies, and few
+// files (see `scripts/bundle.ts`).
 
-import { execFile } from "node:child_process"
-import { globSync, mkdtempSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { execFile, execFileSync } from "node:child_process"
+import {
+  chmodSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { promisify } from "node:util"
@@ -30,29 +38,80 @@ beforeAll(() => {
 async function loggedIn(): Promise<Lab> {
   const one = await lab()
   one.command = [process.execPath, command]
-  one.environment = { XDG_CACHE_HOME: join(one.directory, "cache") }
+  one.environment = { XDG_CACHE_HOME: join(one.directory, "cache"), NODE_COMPILE_CACHE: undefined }
   await one.loggedInWith()
   return one
 }
 
-test.runIf(process.platform === "linux")(
-  "compiled code is saved, reused, and replaced when it is damaged",
-  async () => {
-    const one = await loggedIn()
-    const refresh = async () => (await one.json("token", "--force")).value["generation"]
+const isLinux = process.platform === "linux"
 
-    expect(await refresh()).toBe(2)
-    const [cache = ""] = globSync(join(one.directory, "cache/quorate-code/token-*.v8"))
-    const saved = statSync(cache).ino
-    expect(await refresh()).toBe(3)
-    expect(statSync(cache).ino).toBe(saved)
+function cachedFiles({ directory: folder }: Lab): string[] {
+  return globSync(join(folder, "cache/quorate-code/*/*"))
+}
 
-    const damaged = readFileSync(cache).fill(0, 100, 10_000)
-    writeFileSync(cache, damaged)
-    expect(await refresh()).toBe(4)
-    expect(readFileSync(cache).equals(damaged)).toBe(false)
+test.runIf(isLinux)("compiled code is saved, reused, and replaced when it is damaged", async () => {
+  const one = await loggedIn()
+  const refresh = async () => (await one.json("token", "--force")).value["generation"]
+
+  expect(await refresh()).toBe(2)
+  const [cache = "", ...others] = cachedFiles(one)
+  expect(others).toEqual([])
+  const { ino, size } = statSync(cache)
+  // Without the code of its functions, the cache would be smaller than the script.
+  expect(size).toBeGreaterThan(statSync(join(command, "../fast-path.cjs")).size)
+  expect(await refresh()).toBe(3)
+  expect(statSync(cache).ino).toBe(ino)
+
+  const damaged = readFileSync(cache).fill(0, 100, 10_000)
+  writeFileSync(cache, damaged)
+  expect(await refresh()).toBe(4)
+  expect(readFileSync(cache).equals(damaged)).toBe(false)
+})
+
+test.runIf(isLinux)("a folder that others can write isn't used for compiled code", async () => {
+  const one = await loggedIn()
+  const folder = join(one.directory, "cache/quorate-code")
+  mkdirSync(folder, { recursive: true })
+  chmodSync(folder, 0o777)
+
+  expect(await one.json("token", "--force")).toMatchObject({ code: 0, value: { generation: 2 } })
+  expect(cachedFiles(one)).toEqual([])
+})
+
+/** Prints the name of each file that the process loads. */
+const LIST_FILES = `require("node:module").registerHooks({
+  load(url, context, next) {
+    if (url.startsWith("file:")) console.error("loads", require("node:path").basename(url))
+    return next(url, context)
   },
-)
+})`
+
+async function filesLoadedBy(one: Lab, ...args: readonly string[]): Promise<string[]> {
+  one.command = [process.execPath, "--require", one.file("list.cjs", LIST_FILES), command]
+  const { code, stderr } = await one.run(...args)
+  expect(code).toBe(0)
+  return [...stderr.matchAll(/^loads (.+)$/gm)].map(([, name = ""]) => name)
+}
+
+test("a refresh in a hardened cluster with a storage witness runs from one script", async () => {
+  const one = await loggedIn()
+  const witnessStorage = join(one.directory, "witness.git")
+  execFileSync("git", ["init", "--quiet", "--bare", witnessStorage])
+  const cluster = { listen: ["127.0.0.1:0"], witnessStorage }
+  const session = await profiles.open({ profile: one.profile, cluster })
+  const invitation = await session.invite()
+  const { ticket } = invitation
+  await profiles.open({ profile: profiles.directory(), ticket, cluster })
+  await invitation.completed()
+  expect(session.status().hardened).toBe(true)
+  await session.close()
+
+  expect(await filesLoadedBy(one, "token", "--force")).toEqual([
+    "entry.cjs",
+    "start.cjs",
+    "fast-path.cjs",
+  ])
+})
 
 test("the bundled oauth4webapi reads metadata, tokens and errors", async () => {
   const one = await loggedIn()
