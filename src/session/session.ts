@@ -93,6 +93,12 @@ export interface SessionDependencies extends TokenSessionParts, ProviderDependen
     Partial<Pick<typeof InteractiveLogin, "logInStandby">>
   /** Rejects if a new login would not be kept safely. Called before the user is asked. */
   readonly beforeLogin?: () => Promise<void>
+  /**
+   * Gives a removed device a cluster of its own, if it has left by itself. Otherwise does nothing.
+   *
+   * @param hasJustLeft true if that was in this session.
+   */
+  readonly foundAfterLeaving?: (hasJustLeft: boolean) => Promise<void>
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */
@@ -109,6 +115,8 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   readonly #calls = new SharedCalls()
   readonly #closing = new AbortController()
   #lastRevoked: readonly number[] = []
+  #hasJustLeft = false
+  #founding: Promise<void> | null = null
 
   constructor(given: SessionDependencies) {
     const provider = new SessionProvider(given)
@@ -145,6 +153,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const options = given as LoginOptions
     if (login === null) checkLoginOptions(options)
     if (options.standby) return keepAliveDuring(this.#logInStandby(options, login))
+    if (this.#mayNeedNewCluster) await this.#foundAfterLeaving(options)
     const token = options.ifNeeded === true ? await this.#tokenWithoutLogin(options) : null
     const { accessToken, refreshToken } = login?.tokens ?? {}
     if (token !== null) {
@@ -164,6 +173,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.alive(options)
     checkLoginOptions(options)
     options.signal?.throwIfAborted()
+    if (this.#mayNeedNewCluster) await this.#foundAfterLeaving(options)
     if (options.scope !== undefined && this.#parts.invite !== undefined)
       this.#provider.wantScope(options.scope)
     const wantsStandby = options.standby === true
@@ -175,6 +185,19 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     else if (!isAlone) await this.login({ ...options, standby: false })
     if (wantsStandby && (isAlone || advisesStandbyLogin(advise(this.status())).inAdvance))
       await this.login({ ...options, tokens: undefined })
+  }
+
+  get #mayNeedNewCluster(): boolean {
+    return this.#founding !== null || this.#parts.coordinator.status().cause === "removed"
+  }
+
+  async #foundAfterLeaving({ signal }: LoginOptions): Promise<void> {
+    signal?.throwIfAborted()
+    const found = async (): Promise<void> => {
+      await this.#parts.foundAfterLeaving?.(this.#hasJustLeft)
+      this.#hasJustLeft = false
+    }
+    await (this.#founding ??= keepAliveDuring(found()).finally(() => (this.#founding = null)))
   }
 
   /** `takeFromFile` has to know whether its tokens are the login that is kept here. */
@@ -434,7 +457,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   leave(): Promise<void> {
-    return this.#calls.share(["leave"], () => this.#run("leave", {}))
+    return this.#calls.share(["leave"], async () => {
+      await this.#run("leave", {})
+      this.#hasJustLeft = true
+    })
   }
 
   removeMember(id: string, options: RemovalOptions = {}): Promise<Removal> {

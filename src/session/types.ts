@@ -353,6 +353,11 @@ export interface Session {
    * Permanently removes this member from its cluster. The other members continue, and this one no
    * longer has a token.
    *
+   * In a session with `provider`, the next `login` or `ensureLogin` then founds a cluster of its
+   * own, with new member keys. The standby login, the gateway's secrets, the placeholders and the
+   * saved settings of a storage witness are deleted. That login throws `HOST_BUSY` while another
+   * session has the profile open. A profile with a members file can't start again.
+   *
    * @throws QuorateError `HOLDS_TURN` (refused) while it holds the refresh lock; `LAST_VOTER`
    *   (refused) if no other member can replace it; `NO_QUORUM`.
    */

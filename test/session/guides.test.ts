@@ -165,3 +165,19 @@ test("an IPC client catches up through its primary process, and a single device 
 
   expect(await alone.catchUp()).toBe(true)
 })
+
+test("each of two computers signs out by itself, and can then log in again", async () => {
+  const { as, desk, laptop } = await home()
+  const { session: first } = await loggedIn(as, desk)
+  const second = await open({ ...laptop, ticket: (await first.invite()).ticket })
+  const signOutHere = await printed<Promise<void>>("signOutHere")
+
+  await signOutHere(second)
+  await login(as, second)
+  await vi.waitFor(() => expect(first.status().members).toHaveLength(1), 20_000)
+  expect(await first.getToken({ mode: "force" })).toMatchObject({ epoch: 1 })
+  await signOutHere(first)
+
+  await expect(first.getToken()).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+  expect(await second.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+})

@@ -100,6 +100,11 @@ export class Selector {
     this.#select(selection, active)
   }
 
+  /** The standby login's files are gone, so tokens have their own versions again. */
+  clear(): void {
+    this.#select(null, null)
+  }
+
   /** The highest generation that any process can have announced under this selection. */
   #highestOf(current: Selection | null, standby: RunningStandby | null): number {
     const { shared } = this.#options
