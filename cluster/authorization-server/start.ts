@@ -7,7 +7,8 @@
  */
 
 import { once } from "node:events"
-import { mkdtempSync, rmSync } from "node:fs"
+import { mkdtempSync } from "node:fs"
+import { rm } from "node:fs/promises"
 import { createServer, type Server } from "node:http"
 import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
@@ -91,7 +92,7 @@ export async function startAuthorizationServer(
       // Ends the delays. Requests that still wait get no response.
       Object.assign(knobs, { delayBeforeCommitMs: 0, delayAfterCommitMs: 0 })
       await shut(server)
-      for (const path of profiles) rmSync(path, { recursive: true, force: true, maxRetries: 5 })
+      for (const path of profiles) await rm(path, { recursive: true, force: true, maxRetries: 5 })
     },
   }
 }
