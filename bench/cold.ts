@@ -19,7 +19,7 @@ const timed = (prepare: string, refresh: string, end: string): string => `${prep
 
 const MEMBER = timed(
   `const { openSession } = await import(process.argv[1])
-  const session = await openSession({ profile: process.argv[2] })
+  const session = await openSession({ profile: process.argv[2], waitForMember: true })
   const { accessToken } = await session.getToken()
   const refreshToken = ""`,
   "await session.getToken({ rejected: accessToken })",

@@ -53,7 +53,7 @@ let committedAt = Number.NaN
 
 async function obey(order: CrowdOrder): Promise<readonly number[]> {
   if (order.type === "open") {
-    session = await openSession(order.options)
+    session = await openSession({ waitForMember: true, ...order.options })
     session.subscribe((event) => {
       if (event.type === "token") committedAt = machineMs()
     })

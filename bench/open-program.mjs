@@ -28,7 +28,7 @@ const imported = await import(library)
 
 const SCENARIOS = {
   async start() {
-    const session = await imported.openSession({ profile: path })
+    const session = await imported.openSession({ profile: path, waitForMember: true })
     await session.getToken({ mode: "cached-only" })
     const token = mainThread() - node
     while (!session.status().members.some(({ connected, self }) => connected && !self))
@@ -52,7 +52,7 @@ const SCENARIOS = {
   },
 
   async invite() {
-    const session = await imported.openSession({ profile: path })
+    const session = await imported.openSession({ profile: path, waitForMember: true })
     await new Promise((resolve) => setTimeout(resolve, 10))
     stall()
     const invitation = await session.invite({ code: true })

@@ -24,7 +24,7 @@ const WARM_UPS = 1.5 * LINES_MAX
 
 /** Asks for a new token as soon as the profile is open, and prints how long that took, in ms. */
 const FIRST_TOKEN = `const { openSession } = await import(process.argv[1])
-  const session = await openSession({ profile: process.argv[2] })
+  const session = await openSession({ profile: process.argv[2], waitForMember: true })
   const startedAt = performance.now()
   await session.getToken({ mode: "force" })
   console.log(performance.now() - startedAt)

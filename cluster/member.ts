@@ -83,7 +83,7 @@ async function sessionOf(opening: Opening): Promise<Session> {
     const { name, listen } = device ?? {}
     const cluster = listen === undefined ? {} : { listen: [listen] }
     if (ticket !== undefined) await joinCluster({ profile, ticket, name, ...cluster, key: "file" })
-    return openSession({ profile, provider, name, cluster, key: "file" })
+    return openSession({ profile, provider, name, cluster, key: "file", waitForMember: true })
   }
   if (store.gateway !== null) {
     return openSession({ cluster: await ownGateway(store.gateway, store.url, profile) })

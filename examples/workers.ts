@@ -15,7 +15,7 @@ await (profile === undefined ? show(fleet) : work(profile))
 
 /** A worker only needs the directory of the profile. */
 async function work(directory: string): Promise<void> {
-  const session = await openSession({ profile: directory, key: "file" })
+  const session = await openSession({ profile: directory, key: "file", waitForMember: true })
   let token: Token = await session.getToken()
   const renew = async (): Promise<void> => {
     token = await session.getToken({ rejected: token.accessToken })

@@ -2,7 +2,9 @@
 // doesn't include the removal of types.
 
 const [library, options] = process.argv.slice(2)
-const opening = import(library).then(({ openSession }) => openSession(JSON.parse(options)))
+const opening = import(library).then(({ openSession }) =>
+  openSession({ ...JSON.parse(options), waitForMember: true }),
+)
 
 process.on("disconnect", () => process.exit())
 process.on("message", (call) => void answer(call))

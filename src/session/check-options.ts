@@ -4,7 +4,9 @@
  * (`io/wire/options/session.ts`). The other processes, its IPC clients, need only these checks.
  */
 
-import { type QuorateError, quote, usageError } from "../core/base/errors.ts"
+import { isDeepStrictEqual } from "node:util"
+
+import { type QuorateError, quote, tryOrNull, usageError } from "../core/base/errors.ts"
 import { isKeyLocation, KEY_LOCATION_RULE } from "../core/base/key-location.ts"
 import { readTarget, type TokenTarget } from "../core/oauth/targets.ts"
 import { parseReplayPolicy } from "../core/oauth/policy.ts"
@@ -60,6 +62,16 @@ export function parseProviderOptions(options: SessionOptions): ProfileRecord["pr
   const policy = parseReplayPolicy(given.replayPolicy ?? "strict")
   if (!policy.ok) throw wrongOptions(`provider.replayPolicy: ${policy.problem}`)
   return providerOf(given, policy.value)
+}
+
+/** Returns the provider that the options name, or null if the profile hasn't saved it. */
+export function savedProvider(
+  options: SessionOptions,
+  record: ProfileRecord,
+): ProfileRecord["provider"] {
+  const wanted = tryOrNull(() => parseProviderOptions(options))
+  const saved = [record.provider, ...(record.applications ?? [])]
+  return saved.some((one) => isDeepStrictEqual(one, wanted)) ? wanted : null
 }
 
 export function wrongOptions(what: string): QuorateError {

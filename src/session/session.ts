@@ -213,12 +213,15 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   /** @throws QuorateError `LOGIN_REQUIRED` or `NOT_A_MEMBER` if this session can't log in. */
   async #hasLogin(options: EnsureLoginOptions): Promise<boolean> {
-    const { coordinator, fallback, invite } = this.#parts
+    const { coordinator, fallback, invite, start } = this.#parts
     if (invite === undefined) {
       if (needsLoginFirst(this.status())) throw loginRequired(this.status())
       return true
     }
+    if (options.standby !== true && start?.isAtRest() === true) return true
     const { signal } = this.#untilClosed(options)
+    const starting = start?.pending()
+    if (starting) await raceWithAbort(starting, signal).then(() => this.alive())
     const wasRejected = (await fallback?.wasSharedLoginRejected()) === true
     if (this.isNewLoginAdvised()) await waitForNewsAfterRejection(coordinator, signal)
     const isStored = await hasStoredLogin(coordinator, wasRejected, signal).finally(() =>

@@ -169,7 +169,7 @@ const STARTING = `
     },
   })
   const { openSession } = await import("quorate")
-  const session = await openSession({ profile: process.argv[1], ticket: process.argv[2], key: "file" })
+  const session = await openSession({ profile: process.argv[1], ticket: process.argv[2], key: "file", waitForMember: true })
   await session.getToken()
   hasToken = true
   await session.close()

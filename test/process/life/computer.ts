@@ -36,7 +36,7 @@ const MAIN = `
     return pages
   }
   const clicks = {
-    open: async (options) => void (session = await openSession({ ...options, profile, key: "file" })),
+    open: async (options) => void (session = await openSession({ ...options, profile, key: "file", waitForMember: true })),
     import: (file, provider) => importLogin(session, file, provider),
     ensureLogin: () => pagesOf("ensureLogin"),
     login: () => pagesOf("login"),

@@ -83,7 +83,7 @@ const TOKEN_MS = 30_000
 const MAIN = `
   import { openSession } from "quorate"
   const key = process.env.HOLDS_KEY && { name: "app", seal: (key) => key, open: (key) => key }
-  const session = await openSession({ profile: process.env.QUORATE_PROFILE, key })
+  const session = await openSession({ profile: process.env.QUORATE_PROFILE, key, waitForMember: true })
   process.stdin.once("data", () => session.getToken({ mode: "force" })).once("end", process.exit)
 `
 const ENTRY = `

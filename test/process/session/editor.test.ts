@@ -1,6 +1,7 @@
 // An extension of an editor, bundled into one file. The editor ends its extension host within
 // seconds, even during a refresh.
 
+import { rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
@@ -30,6 +31,8 @@ async function editor(options: AuthorizationServerOptions = {}): Promise<Editor>
   const first = await openSession({ profile: path, provider, key: "file" })
   await first.login(readTokens({ ...(await server.mint()) }).tokens, Date.now())
   await first.close()
+  // The first window then opens as the primary process, before any other program can.
+  rmSync(join(path, "resting"), { force: true })
   const open = (): Window => {
     const window = new Window(extension, storage, server.issuer)
     onTestFinished(() => window.kill())

@@ -20,7 +20,7 @@ async function run(source: string): Promise<string> {
 
 const open = (profile: string): string => `
   import { openSession } from ${moduleUrl("src/index.ts")}
-  const session = await openSession({ profile: ${JSON.stringify(profile)} })
+  const session = await openSession({ profile: ${JSON.stringify(profile)}, waitForMember: true })
 `
 
 test(

@@ -149,7 +149,7 @@ test(
     const opened = (generation: number, then = ""): Promise<readonly string[]> =>
       modulesOf(`
       import { openSession } from ${moduleUrl("src/index.ts")}
-      const session = await openSession({ profile: ${JSON.stringify(at.profile)} })
+      const session = await openSession({ profile: ${JSON.stringify(at.profile)}, waitForMember: true })
       const token = await session.getToken({ mode: "cached-only" })
       if (token.generation !== ${generation}) throw new Error("another token")
       ${then}

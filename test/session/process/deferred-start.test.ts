@@ -1,10 +1,12 @@
-// Sessions with `waitForMember: false`.
+// Sessions with `waitForMember: false`, where no member has left a record.
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { joinCluster, type SessionOptions } from "../../../src/index.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
+import { profileDirectory } from "../../../src/io/machine/profile.ts"
 import { PrimaryElection } from "../../../src/session/process/primary-election.ts"
+import { deleteResting } from "../../../src/session/profile/resting.ts"
 import { directory, loggedIn, open, server } from "../profiles.ts"
 
 /** A closed profile with a valid token. */
@@ -14,10 +16,11 @@ async function stored() {
   const { profile, session } = await loggedIn(as)
   const { accessToken } = await session.getToken()
   await session.close()
+  deleteResting(profileDirectory(profile))
   const provider = { issuer: as.issuer, clientId: as.clientId }
   const early = (more: Partial<SessionOptions> = {}) =>
     open({ profile, provider, waitForMember: false, ...more })
-  return { accessToken, as, early, provider }
+  return { accessToken, as, early, profile, provider }
 }
 
 test("the stored token comes before the member, which then starts by itself", async () => {
@@ -85,8 +88,9 @@ test("after a failed start, each call throws its error", async () => {
 })
 
 test("the member starts first after a change of the provider, a boot or the token's expiry", async () => {
-  const { early, provider } = await stored()
+  const { early, profile, provider } = await stored()
   const membersAtOnce = async (more?: Partial<SessionOptions>): Promise<number> => {
+    deleteResting(profileDirectory(profile))
     const session = await early(more)
     const { members } = session.status()
     await session.close()
