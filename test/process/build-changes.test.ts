@@ -217,3 +217,43 @@ test("an entry doesn't import a chunk again that its other chunks import", () =>
 
   expect(withoutImpliedImports(files)[0]?.contents).toBe(`${named("a.js")}import "./c.js";\n`)
 })
+
+/** Prints the files and Node's modules that a short command loads. */
+const SHORT_COMMAND = `
+  import { registerHooks } from "node:module"
+  const files = []
+  registerHooks({ load: (url, context, next) => (files.push(url), next(url, context)) })
+  const { openSession } = await import("quorate")
+  const session = await openSession({ profile: process.argv[1] })
+  await session.ensureLogin()
+  await session.getToken()
+  await session.close()
+  console.log(JSON.stringify({ files, builtins: process.moduleLoadList }))
+`
+
+async function outputOf(program: string, ...given: readonly string[]): Promise<unknown> {
+  const args = ["--input-type=module", "--eval", program, ...given]
+  const cwd = join(directory, "application")
+  return JSON.parse((await promisify(execFile)(process.execPath, args, { cwd })).stdout)
+}
+
+test("a short command loads few files, and nothing for a member or a connection", async () => {
+  const { profile, session } = await profiles.loggedIn(await profiles.server())
+  await session.close()
+
+  const { builtins, files } = (await outputOf(SHORT_COMMAND, profile)) as Record<string, string[]>
+
+  expect(files?.length).toBeLessThan(25)
+  expect(files?.filter((url) => /member-|wire-options/.test(url))).toEqual([])
+  expect(builtins?.filter((name) => / (?:child_process|worker_threads)$/.test(name))).toEqual([])
+})
+
+test("an entry that is built apart throws the library's own errors", async () => {
+  const program = `
+    import { openSession, QuorateError } from "quorate"
+    const provider = { issuer: "http://127.0.0.1:9", clientId: "app" }
+    const options = { profile: process.argv[1], provider, key: "helper:" + process.argv[1] + "/none" }
+    console.log(await openSession(options).catch((error) => error instanceof QuorateError))`
+
+  expect(await outputOf(program, profiles.directory())).toBe(true)
+})
