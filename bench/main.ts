@@ -10,6 +10,7 @@ import { basename } from "node:path"
 import { toolArguments } from "../cluster/tool-arguments.ts"
 import packageJson from "../package.json" with { type: "json" }
 import { coldRefreshes } from "./cold.ts"
+import { shortCommands } from "./command.ts"
 import { compareEvents } from "./events/compare.ts"
 import { compareFailures } from "./failures/compare.ts"
 import { gateways } from "./gateway.ts"
@@ -33,7 +34,7 @@ import { webServers } from "./web-servers.ts"
 const USAGE = `usage: npm run bench -- [OPTION]... [ROW]...
 
 Rows:            refresh cold stampede trace killed storage once web start rss gateway
-Only if named:   open leader idle mcp events failures
+Only if named:   command open leader idle mcp events failures
 
   --rounds N        how often to measure (default: 100, and fewer for slow rows)
   --warm-ups N      refresh: rounds that aren't counted (default: 10)
@@ -86,6 +87,7 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   storage: () => storageWitness(Number(values.rounds ?? 10)),
   once: () => refreshesOnce(fewer),
   web: () => webServers(100 * rounds),
+  command: () => shortCommands(Number(values.rounds ?? 15)),
   open: () => openings(Number(values.rounds ?? 10), beside),
   start: () => starts(fewer, beside),
   rss: () => rss(beside),
@@ -97,7 +99,7 @@ const ROWS: Readonly<Record<string, () => Promise<readonly Line[]> | readonly Li
   failures: () => compareFailures(beside),
 }
 /** These take minutes or need the npm registry, so they run only when they are named. */
-const LONG = ["open", "leader", "idle", "mcp", "events", "failures"]
+const LONG = ["command", "open", "leader", "idle", "mcp", "events", "failures"]
 
 async function run(): Promise<number> {
   const names =

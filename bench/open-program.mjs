@@ -1,7 +1,7 @@
 // An application that starts, and prints the processor time of each step in ms. It is JavaScript,
 // so that Node's own start doesn't include the removal of types.
 //
-// Usage: node open-program.mjs start|early|invite|join|msal LIBRARY PATH [TICKET]
+// Usage: node open-program.mjs start|invite|join|msal LIBRARY PATH [TICKET]
 
 const milliseconds = ({ system, user }) => (system + user) / 1_000
 const mainThread = () => milliseconds(process.threadCpuUsage())
@@ -41,14 +41,6 @@ const SCENARIOS = {
     const refresh = mainThread() - connectedAt
     await session.close()
     return { ...start, threads, refresh }
-  },
-
-  async early() {
-    const session = await imported.openSession({ profile: path, waitForMember: false })
-    await session.getToken()
-    const early = mainThread() - node
-    await session.close()
-    return { early }
   },
 
   async invite() {

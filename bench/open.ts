@@ -1,5 +1,5 @@
 /**
- * Measures what an application pays at each start: a paired profile with a valid stored token, in a
+ * Measures what an application pays to start its member: a paired profile with a valid token, in a
  * new process, while the other device runs. Also measures the stalls of pairing. All figures are
  * processor time, divided by that of Node's own start on the main thread.
  */
@@ -19,13 +19,12 @@ import { buildPackage, type Package, PACKAGE, quorate, secondDevice } from "./pa
 import { type Line, medianOf, print, short } from "./table.ts"
 
 const PROGRAM = join(import.meta.dirname, "open-program.mjs")
-const MSAL = "@azure/msal-node"
+export const MSAL = "@azure/msal-node"
 const PROGRAM_MS_MAX = 60_000
 
 /** The figures that the program prints, with the titles of their rows. */
 const FIGURES = {
   token: "From `import` to a stored token",
-  early: "The same with `waitForMember: false`",
   stall: "The longest stall, until the devices are connected",
   connected: "From `import` until the devices are connected",
   threads: "The same, in all threads",
@@ -53,9 +52,6 @@ export async function openings(rounds: number, beside: Package | null): Promise<
     quorate("token", "--force", "--profile", second)
     for (let round = 0; round < rounds; round += 1) {
       for (const [column, library] of libraries) await measure(column, "start", library, second)
-      // An older release rejects the option.
-      for (const [column, library] of libraries)
-        if (column.split(",")[0] === PACKAGE.name) await measure(column, "early", library, second)
       await measure(MSAL, "msal", ...msal)
     }
     for (let round = 0; round < rounds; round += 1) {
@@ -104,7 +100,7 @@ async function librariesOf(packages: readonly Package[], directory: string): Pro
 }
 
 /** Installs only MSAL of the third-party packages. @returns its module and its cache file. */
-async function loggedInMsal(directory: string): Promise<readonly [string, string]> {
+export async function loggedInMsal(directory: string): Promise<readonly [string, string]> {
   mkdirSync(directory)
   if (!installed(directory, `${MSAL}@${others.devDependencies[MSAL]}`))
     throw new Error("the npm registry can't be reached")

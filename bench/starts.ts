@@ -8,7 +8,7 @@ import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 
 import { withCrowd } from "./crowd.ts"
-import { buildPackage, type Package, PACKAGE } from "./package.ts"
+import { buildPackage, type Package, PACKAGE, quorate, secondDevice } from "./package.ts"
 import { head, type Line, medianOf, print, row, short } from "./table.ts"
 
 const ROOT = join(import.meta.dirname, "..")
@@ -59,7 +59,19 @@ export async function starts(rounds: number, other: Package | null): Promise<rea
           node("--input-type=module", "-e", `import ${JSON.stringify(library)}`),
       },
     ])
-    return [...alone.slice(0, 2), ...asIpcClient, ...alone.slice(2)]
+    const paired = await pairedRefresh(rounds, other)
+    return [...alone.slice(0, 2), ...paired, ...asIpcClient, ...alone.slice(2)]
+  })
+}
+
+/** The cluster is hardened, and the other device is off. */
+function pairedRefresh(rounds: number, other: Package | null): Promise<readonly Line[]> {
+  return withCrowd(1, 0, async ({ processes: [primary], options: { profile } }) => {
+    quorate("token", "--force", "--profile", secondDevice(profile))
+    await primary?.ask({ type: "close" })
+    const line: Command["line"] = ({ command }) =>
+      node(command, "token", "--force", "--profile", profile)
+    return inTurn(rounds, other, [{ measured: "The same on a paired device", line }])
   })
 }
 
@@ -88,7 +100,7 @@ function inTurn(
       nothing,
       ...rows.flatMap(({ others, own }) => [own, others]),
     ]) {
-      const took = line && cpuMs(line, caches)
+      const took = line && cpuMs(line, { ...process.env, XDG_CACHE_HOME: caches })
       if (took !== null && round > 0) times.push(took)
     }
   }
@@ -120,12 +132,12 @@ const BARE = `
 `
 
 /** Doesn't count processes that the command leaves running, such as the refresh worker. */
-function cpuMs([command = "", ...args]: readonly string[], caches: string): number {
+export function cpuMs([command = "", ...args]: readonly string[], env: NodeJS.ProcessEnv): number {
   // In its second line, `times` prints the time of the processes that the shell has waited for.
   const measured = ["-c", '"$@" >/dev/null && times', "bash", command, ...args]
   const { status, stdout } = spawnSync("bash", measured, {
     encoding: "utf8",
-    env: { ...process.env, XDG_CACHE_HOME: caches },
+    env,
     stdio: ["ignore", "pipe", "inherit"],
   })
   if (status !== 0) throw new Error(`${command} ${args[0] ?? ""} ended with ${status}`)
