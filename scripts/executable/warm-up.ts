@@ -14,6 +14,7 @@ import { text } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { startAuthorizationServer } from "../../cluster/authorization-server/start.ts"
+import { RESTING_FILE } from "../../src/io/machine/profile.ts"
 
 /** The refresh worker waits for another refresh before it ends. */
 const REFRESH_WORKER_MS = 60_000
@@ -49,6 +50,8 @@ export async function warmUp(executable: string, directory: string): Promise<voi
     await run("", "token", "--force")
     host.kill("SIGTERM")
     await once(host, "close")
+    // Other commands share this code, so the member has to start.
+    await rm(join(env.QUORATE_PROFILE, RESTING_FILE), { force: true })
     await run("", "status")
     // Each run replaces the code that the one before it saved, so the most common use comes last.
     await run("", "token", "--force")

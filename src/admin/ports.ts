@@ -1,7 +1,8 @@
 /** The members' ports, for advice about firewalls. */
 
+import { awaitLazyImport } from "../core/base/late.ts"
 import { openProfileDirectory } from "../io/machine/profile.ts"
-import { type KnownPorts, NO_PORTS, readPorts } from "../session/devices/ports.ts"
+import { type KnownPorts, NO_PORTS } from "../session/devices/ports.ts"
 import { openKey } from "../session/profile/settings.ts"
 
 export { firewallHint, type KnownPorts, portsOf } from "../session/devices/ports.ts"
@@ -10,5 +11,7 @@ export { firewallHint, type KnownPorts, portsOf } from "../session/devices/ports
 export async function readKnownPorts(profile: string): Promise<KnownPorts> {
   const directory = openProfileDirectory(profile)
   const key = await openKey(directory).catch(() => null)
-  return key === null ? NO_PORTS : readPorts(directory, key)
+  if (key === null) return NO_PORTS
+  const { readPorts } = await awaitLazyImport(import("../session/devices/saved-ports.ts"))
+  return readPorts(directory, key)
 }

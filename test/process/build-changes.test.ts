@@ -113,6 +113,12 @@ test("a refresh in a hardened cluster with a storage witness runs from one scrip
   ])
 })
 
+test("the status of a single device at rest runs from the small script", async () => {
+  const one = await loggedIn()
+
+  expect(await filesLoadedBy(one, "status")).toEqual(["entry.cjs", "start.cjs", "fast-status.cjs"])
+})
+
 test("the bundled oauth4webapi reads metadata, tokens and errors", async () => {
   const one = await loggedIn()
   one.server.knobs.turnAway = { status: 429, remaining: 1, retryAfter: "1" }

@@ -2,18 +2,11 @@
 
 import { createHash } from "node:crypto"
 
-import { quote, tryOrNull } from "../../core/base/errors.ts"
-import type { AtRestCipher } from "../../core/ports/crypto.ts"
+import { quote } from "../../core/base/errors.ts"
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { AdviceStatus } from "../../core/status/advice-types.ts"
 import { absentDevices } from "../../core/status/devices.ts"
 import { isLoopbackAddress } from "../../io/crypto/ticket.ts"
-import type { ProfileDirectory } from "../../io/machine/profile.ts"
-import type { ReportedAddresses } from "../../io/network/peer-addresses.ts"
-import { sqliteView } from "../../io/storage/sqlite.ts"
-import { blobText } from "../profile/blob-text.ts"
-import { readFirstLog } from "../profile/first-log.ts"
-import { savedProfile } from "../profile/profile.ts"
 
 /** Below the ports that systems give to outgoing connections. */
 const PORTS = { first: 20_000, count: 12_000 }
@@ -37,27 +30,6 @@ export interface KnownPorts {
 }
 
 export const NO_PORTS: KnownPorts = { own: [], others: new Map() }
-
-/** The ports only add to a message, so a profile that can't be read has none. */
-export function readPorts(directory: ProfileDirectory, key: AtRestCipher): KnownPorts {
-  const read = (): KnownPorts | null => {
-    const profile = savedProfile(directory, key)
-    if (profile === null) return null
-    const storage = sqliteView(directory.stateDb)
-    const chosen = blobText(storage, "port") ?? firstPort(profile.identity.memberKey)
-    const listed = readFirstLog(profile, storage, null).contacts.map(
-      ({ addresses, id }) => [publicKeyFromMemberId(id), addresses] as const,
-    )
-    const reported: ReportedAddresses = JSON.parse(blobText(storage, "whereabouts") ?? "{}")
-    // What a member has reported is newer, so it comes last.
-    const others = [...listed, ...Object.entries(reported)]
-    return {
-      own: portsOf(profile.record.listen.map((one) => one.replace(/\/tcp\/0$/, `/tcp/${chosen}`))),
-      others: new Map(others.map(([member, addresses]) => [member, portsOf(addresses)])),
-    }
-  }
-  return tryOrNull(read) ?? NO_PORTS
-}
 
 /** Leaves out loopback, where no firewall interferes. */
 export function portsOf(addresses: readonly string[]): readonly string[] {

@@ -10,13 +10,13 @@ test("QUORATE_LOG=debug writes to stderr, and leaves stdout unchanged", async ()
   one.environment = { QUORATE_LOG: "debug" }
 
   const quick = await one.start("token").ended
-  const whole = await one.start("status", "--json").ended
+  const whole = await one.start("token", "--force", "--json").ended
 
   expect(quick).toMatchObject({ code: 0, stdout: `${token}\n` })
   expect(quick.stderr).toMatch(
     /^\S+ quorate\[\d+\] info used the cached token .*: epoch=1 generation=1\n$/,
   )
-  expect(JSON.parse(whole.stdout)).toMatchObject({ stage: "ready" })
+  expect(JSON.parse(whole.stdout)).toMatchObject({ generation: 2 })
   expect(whole.stderr).toMatch(/ debug raft role: role=leader term=\d+\n/)
 })
 
