@@ -22,6 +22,7 @@ import { sqliteStorage } from "../../../src/io/storage/sqlite.ts"
 import { GracefulLeave } from "../../../src/member/membership/leave.ts"
 import { DeferredStart } from "../../../src/session/process/deferred-start.ts"
 import { PrimaryElection } from "../../../src/session/process/primary-election.ts"
+import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
 import { directory, login, server } from "../profiles.ts"
 
 const cluster = { listen: ["127.0.0.1:0"] }
@@ -92,7 +93,8 @@ test("a short command starts no member, and writes nothing", async () => {
   const { as, open, profile } = await atRest()
   const [before, store] = [starts(), readFileSync(join(profile, "state.db"))]
 
-  const session = await open()
+  const session = await open({ failFast: true })
+  expect(await session.catchUp()).toBe(true)
   await session.ensureLogin()
   expect(await session.getToken()).toMatchObject({ generation: 1, source: "cache" })
   expect((await session.fetch(as.userinfoEndpoint)).status).toBe(200)
@@ -199,25 +201,33 @@ test("a paired device rests, but starts its member every hour", async () => {
   }
 })
 
+test("a paired device at rest hears of a logout when it catches up", async () => {
+  const [desk, laptop] = await paired()
+  await expect.poll(laptop.rests).toBe(true)
+  await (await desk.open({ waitForMember: true })).logout()
+  const session = await laptop.open()
+
+  await expect.poll(() => session.catchUp()).toBe(true)
+
+  await expect(session.getToken()).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+})
+
 test("a commit that arrives while the member closes is in the record", async () => {
   const [desk, laptop] = await paired()
-  const [voter, closing] = [await desk.open({ waitForMember: true }), await laptop.open()]
-  await closing.getToken({ mode: "force" })
-  const leave = vi.spyOn(GracefulLeave.prototype, "prepareFor").mockImplementationOnce(async () => {
+  const voter = await desk.open({ waitForMember: true })
+  const closing = await laptop.open({ waitForMember: true })
+  await expect.poll(() => closing.catchUp()).toBe(true)
+  vi.spyOn(GracefulLeave.prototype, "prepareFor").mockImplementationOnce(async () => {
     await voter.getToken({ mode: "force" })
-    const { members } = voter.status()
-    const id = members.find(({ self }) => !self)?.id
-    await vi.waitUntil(
-      () => voter.status().members.some((one) => one.id === id && one.generation === 3),
-      60_000,
-    )
+    const isSaved = async () => (await readCachedToken(laptop.profile))?.generation === 2
+    await vi.waitUntil(isSaved, 60_000)
   })
 
   await closing.close()
-  leave.mockRestore()
   await voter.close()
 
-  expect((await laptop.open()).peekToken().generation).toBe(3)
+  expect(await laptop.rests()).toBe(true)
+  expect((await laptop.open()).peekToken().generation).toBe(2)
 })
 
 // -- a session from the record answers as one with a member --------------------------------------
