@@ -1,7 +1,7 @@
 // An application that starts, and prints the processor time of each step in ms. It is JavaScript,
 // so that Node's own start doesn't include the removal of types.
 //
-// Usage: node open-program.mjs start|early|invite|join|msal LIBRARY PATH [TICKET]
+// Usage: node open-program.mjs start|invite|join|msal LIBRARY PATH [TICKET]
 
 const milliseconds = ({ system, user }) => (system + user) / 1_000
 const mainThread = () => milliseconds(process.threadCpuUsage())
@@ -28,7 +28,7 @@ const imported = await import(library)
 
 const SCENARIOS = {
   async start() {
-    const session = await imported.openSession({ profile: path })
+    const session = await imported.openSession({ profile: path, waitForMember: true })
     await session.getToken({ mode: "cached-only" })
     const token = mainThread() - node
     while (!session.status().members.some(({ connected, self }) => connected && !self))
@@ -43,16 +43,8 @@ const SCENARIOS = {
     return { ...start, threads, refresh }
   },
 
-  async early() {
-    const session = await imported.openSession({ profile: path, waitForMember: false })
-    await session.getToken()
-    const early = mainThread() - node
-    await session.close()
-    return { early }
-  },
-
   async invite() {
-    const session = await imported.openSession({ profile: path })
+    const session = await imported.openSession({ profile: path, waitForMember: true })
     await new Promise((resolve) => setTimeout(resolve, 10))
     stall()
     const invitation = await session.invite({ code: true })

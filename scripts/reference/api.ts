@@ -27,7 +27,7 @@ const TASKS: Readonly<Record<string, string>> = {
   "Session options": `SessionOptions ProviderOptions ClusterOptions KeyHolder Session`,
   Tokens: `session.idToken session.peekToken session.for GetTokenOptions Token IdTokenOptions IdToken
     TokenTarget TargetSession requestHeaders RequestLine`,
-  Logins: `session.login session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
+  Logins: `session.login session.catchUp session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
     TokenResponse LogoutOptions LoginEnd`,
   Status: `describeStage StageDescription StageAction ClusterStatus Stage MemberStatus IfClosed
     SessionEvent AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
@@ -43,7 +43,7 @@ const INTRODUCTIONS: Readonly<Record<string, string>> = {
     "the invitation's `ticket` to [`openSession`](#opensession).",
   Repair:
     "quorate recovers from most failures by itself. These calls are for those that need a " +
-    "decision: see [Disaster recovery](../guides/disaster-recovery.md).",
+    "decision: see [Troubleshooting](../troubleshooting.md).",
   Errors:
     "Handle an error by its `kind`, and show it with `describeError`. Use its `code` only to " +
     "single out one case.",

@@ -42,7 +42,7 @@ import { AnswerQueue, RedirectInbox } from "./login/redirect-inbox.ts"
 import { hasStoredLogin, waitForNewsAfterRejection } from "./login/stored-login.ts"
 import { type ProviderDependencies, SessionProvider } from "./login/session-provider.ts"
 import { parseGivenTokens } from "./login/given-tokens.ts"
-import { confirmState } from "./login/confirm-state.ts"
+import { confirmState, tryToCatchUp } from "./login/confirm-state.ts"
 import { removeAbsent } from "./devices/remove-absent.ts"
 import { removeMember } from "./devices/remove-member.ts"
 import { setupResult } from "./devices/setup-result.ts"
@@ -77,6 +77,8 @@ export interface SessionDependencies extends TokenSessionParts, ProviderDependen
   readonly coordinator: Coordinator
   /** The application's keys for the bucket of a storage witness. */
   readonly witnessKeys?: BucketKeys | undefined
+  /** The application's SSH command for the repository of a storage witness. */
+  readonly witnessSshCommand?: string | undefined
   /**
    * Makes an invitation. Absent if this program isn't a member and so has no profile to invite to.
    */
@@ -91,6 +93,12 @@ export interface SessionDependencies extends TokenSessionParts, ProviderDependen
     Partial<Pick<typeof InteractiveLogin, "logInStandby">>
   /** Rejects if a new login would not be kept safely. Called before the user is asked. */
   readonly beforeLogin?: () => Promise<void>
+  /**
+   * Gives a removed device a cluster of its own, if it has left by itself. Otherwise does nothing.
+   *
+   * @param hasJustLeft true if that was in this session.
+   */
+  readonly foundAfterLeaving?: (hasJustLeft: boolean) => Promise<void>
   /** Called once, when the session begins to close. */
   readonly closes?: () => void
   /** Called once, when the coordinator has closed. */
@@ -107,6 +115,8 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   readonly #calls = new SharedCalls()
   readonly #closing = new AbortController()
   #lastRevoked: readonly number[] = []
+  #hasJustLeft = false
+  #founding: Promise<void> | null = null
 
   constructor(given: SessionDependencies) {
     const provider = new SessionProvider(given)
@@ -143,6 +153,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const options = given as LoginOptions
     if (login === null) checkLoginOptions(options)
     if (options.standby) return keepAliveDuring(this.#logInStandby(options, login))
+    if (this.#mayNeedNewCluster) await this.#foundAfterLeaving(options)
     const token = options.ifNeeded === true ? await this.#tokenWithoutLogin(options) : null
     const { accessToken, refreshToken } = login?.tokens ?? {}
     if (token !== null) {
@@ -162,6 +173,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     this.alive(options)
     checkLoginOptions(options)
     options.signal?.throwIfAborted()
+    if (this.#mayNeedNewCluster) await this.#foundAfterLeaving(options)
     if (options.scope !== undefined && this.#parts.invite !== undefined)
       this.#provider.wantScope(options.scope)
     const wantsStandby = options.standby === true
@@ -173,6 +185,19 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     else if (!isAlone) await this.login({ ...options, standby: false })
     if (wantsStandby && (isAlone || advisesStandbyLogin(advise(this.status())).inAdvance))
       await this.login({ ...options, tokens: undefined })
+  }
+
+  get #mayNeedNewCluster(): boolean {
+    return this.#founding !== null || this.#parts.coordinator.status().cause === "removed"
+  }
+
+  async #foundAfterLeaving({ signal }: LoginOptions): Promise<void> {
+    signal?.throwIfAborted()
+    const found = async (): Promise<void> => {
+      await this.#parts.foundAfterLeaving?.(this.#hasJustLeft)
+      this.#hasJustLeft = false
+    }
+    await (this.#founding ??= keepAliveDuring(found()).finally(() => (this.#founding = null)))
   }
 
   /** `takeFromFile` has to know whether its tokens are the login that is kept here. */
@@ -188,12 +213,15 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   /** @throws QuorateError `LOGIN_REQUIRED` or `NOT_A_MEMBER` if this session can't log in. */
   async #hasLogin(options: EnsureLoginOptions): Promise<boolean> {
-    const { coordinator, fallback, invite } = this.#parts
+    const { coordinator, fallback, invite, start } = this.#parts
     if (invite === undefined) {
       if (needsLoginFirst(this.status())) throw loginRequired(this.status())
       return true
     }
+    if (options.standby !== true && start?.isAtRest() === true) return true
     const { signal } = this.#untilClosed(options)
+    const starting = start?.pending()
+    if (starting) await raceWithAbort(starting, signal).then(() => this.alive())
     const wasRejected = (await fallback?.wasSharedLoginRejected()) === true
     if (this.isNewLoginAdvised()) await waitForNewsAfterRejection(coordinator, signal)
     const isStored = await hasStoredLogin(coordinator, wasRejected, signal).finally(() =>
@@ -216,6 +244,14 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   #relation(): ClientRelation {
     return this.#provider.relationOf(this.#unfiltered.token())
+  }
+
+  async catchUp(): Promise<boolean> {
+    this.alive()
+    const { clock, coordinator, invite } = this.#parts
+    if (invite === undefined)
+      throw usageError("USAGE", "only a member of the cluster can catch up with it")
+    return keepAliveDuring(tryToCatchUp(coordinator, clock, this.#closing.signal))
   }
 
   takeRedirect(url: string): boolean {
@@ -367,7 +403,11 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
     const before = this.status()
     const { vote = false } = options
     if (typeof vote !== "boolean") throw usageError("INVALID_OPTIONS", "vote: must be a boolean")
-    const request = { ...witnessRequest(url, this.#parts.witnessKeys), ...(vote && { vote }) }
+    const { witnessKeys, witnessSshCommand } = this.#parts
+    const request = {
+      ...witnessRequest(url, witnessKeys, witnessSshCommand),
+      ...(vote && { vote }),
+    }
     const setup = raceWithAbort(this.#parts.coordinator.run("witness-storage", request), signal)
     await keepAliveDuring(setup.then(() => waitForWitness(this, before, signal, { vote })))
   }
@@ -420,7 +460,10 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
   }
 
   leave(): Promise<void> {
-    return this.#calls.share(["leave"], () => this.#run("leave", {}))
+    return this.#calls.share(["leave"], async () => {
+      await this.#run("leave", {})
+      this.#hasJustLeft = true
+    })
   }
 
   removeMember(id: string, options: RemovalOptions = {}): Promise<Removal> {
@@ -459,7 +502,7 @@ export class ClusterSession extends TokenSession implements Session, SessionHand
 
   // -- for packages: see `SessionHandover` ------------------------------------------------------
 
-  async catchUp(): Promise<void> {
+  async readNews(): Promise<void> {
     await this.#parts.coordinator.catchUp()
   }
 

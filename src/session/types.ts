@@ -87,6 +87,8 @@ export interface GatewaySessionOptions {
   }
   /** See {@link SessionOptions.origins}. */
   readonly origins?: readonly (string | URL)[] | undefined
+  /** See {@link SessionOptions.failFast}. */
+  readonly failFast?: boolean | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }
@@ -114,6 +116,8 @@ export interface FollowerSessionOptions {
   readonly follow: FollowedTool
   /** See {@link SessionOptions.origins}. */
   readonly origins?: readonly (string | URL)[] | undefined
+  /** See {@link SessionOptions.failFast}. */
+  readonly failFast?: boolean | undefined
   /** See {@link SessionOptions.log}. */
   readonly log?: WriteLog | undefined
 }
@@ -187,6 +191,16 @@ export interface Session {
    *   `UPDATE_NEEDED` if a later version of the application has moved the login.
    */
   ensureLogin(options?: EnsureLoginOptions): Promise<void>
+  /**
+   * Fetches what the other devices have committed, such as a new login or a logout. Call it before
+   * a short command that writes, which could otherwise act as the previous account. It asks a
+   * quorum, which may include the storage witness, or a fleet's store, and takes at most 10 s. A
+   * cluster's only voter asks nobody.
+   *
+   * @returns false if they couldn't be reached. The token may then belong to an earlier login.
+   * @throws QuorateError `USAGE` through a gateway and with `follow`.
+   */
+  catchUp(): Promise<boolean>
   /**
    * Asks the user to log in, in this machine's browser or with the device flow. Resolves when the
    * cluster has committed the login. If another device logs in first, resolves with the token of
@@ -338,6 +352,11 @@ export interface Session {
   /**
    * Permanently removes this member from its cluster. The other members continue, and this one no
    * longer has a token.
+   *
+   * In a session with `provider`, the next `login` or `ensureLogin` then founds a cluster of its
+   * own, with new member keys. The standby login, the gateway's secrets, the placeholders and the
+   * saved settings of a storage witness are deleted. That login throws `HOST_BUSY` while another
+   * session has the profile open. A profile with a members file can't start again.
    *
    * @throws QuorateError `HOLDS_TURN` (refused) while it holds the refresh lock; `LAST_VOTER`
    *   (refused) if no other member can replace it; `NO_QUORUM`.
