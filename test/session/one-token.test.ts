@@ -1,11 +1,14 @@
 // Some servers have only one access token for each login. If a refresh asks for a smaller scope
 // there, the whole login loses the rest. The servers are mocks that give the same responses.
 
+import { join } from "node:path"
+
 import { expect, onTestFinished, test } from "vitest"
 
 import { memoryEngine } from "../../cluster/simulate/world/fleet-store.ts"
 import { OpenAccounts } from "../../packages/fleet/src/accounts.ts"
 import { Fleet } from "../../packages/fleet/src/fleet.ts"
+import { sqliteStorage } from "../../src/io/storage/sqlite.ts"
 import type { Session } from "../../src/session/types.ts"
 import { parseFleetOptions } from "../../packages/fleet/src/wire/options.ts"
 import {
@@ -56,6 +59,10 @@ test("an older login with a second scope keeps all its rights at such a server, 
   await inBrowser(before, { scope: "read write", targets: [READ] })
   await before.close()
   isKnown = true
+  // An older login didn't save the server's metadata.
+  const storage = sqliteStorage(join(profile, "state.db"))
+  storage.writeBlob("metadata", new Uint8Array())
+  storage.close()
   const session = await open({ profile })
 
   await expect(session.getToken(READ)).rejects.toMatchObject({

@@ -42,8 +42,8 @@ test("each device can open what the manual says, also if it has kept its old key
   await cluster.finish(cluster.at(0).remove(cluster.member(1).id, true))
   await cluster.until("the login was refreshed", () => cluster.status(0).generation === 2)
   const after = cluster.state(0)
-  const opened = (at: number): readonly string[] => {
-    const state = machine(cluster.member(at).id, at, [before, after])
+  const opened = async (at: number): Promise<readonly string[]> => {
+    const state = await machine(cluster.member(at).id, at, [before, after])
     const { pair } = state.state
     const opens = (read: () => unknown): string => {
       try {
@@ -58,7 +58,7 @@ test("each device can open what the manual says, also if it has kept its old key
       opens(() => state.secrets.clientSecret()),
     ]
   }
-  const devices = [0, reader, witness, 1].map(opened)
+  const devices = await Promise.all([0, reader, witness, 1].map(opened))
 
   const rows = table("docs/concepts/security.md", [
     "Secret",
@@ -73,8 +73,14 @@ test("each device can open what the manual says, also if it has kept its old key
 })
 
 /** Returns what a device makes of these states of the log, one after the other. */
-function machine(self: string, at: number, states: readonly ClusterState[]): StateMachine {
+async function machine(
+  self: string,
+  at: number,
+  states: readonly ClusterState[],
+): Promise<StateMachine> {
   const identity = identityFrom(createHash("sha512").update(`member ${at}`).digest())
+  // A hardened cluster wraps its keys with this one.
+  await identity.hybridKey()
   const server = new ServerClock(memberClock(virtualScheduler()), memoryStorage())
   const made = new StateMachine({ self, crypto: nodeCrypto, identity, server }, CLUSTER, [])
   for (const state of states) made.restore(encodeState(state))

@@ -115,7 +115,7 @@ test("a store whose log has a higher level stays shut for programs that cannot r
   storage.close()
 
   expect(() => withStore(path, first, () => {})).toThrow(
-    expect.objectContaining({ hint: "Update this program to 0.2.0 or newer." }),
+    expect.objectContaining({ hint: "Update this program to 0.14.2 or newer." }),
   )
   expect(sqliteView(path).load()?.entries).toHaveLength(3)
 })

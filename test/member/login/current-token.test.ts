@@ -9,6 +9,7 @@ test("a catch-up holds back the log's tokens, but not a pair that was chosen wit
     planner,
     stateMachine: { tokens },
     localLogout: { verdict: () => "serve" },
+    deadTokens: { expire: (token: object) => token },
     isRemoved: () => false,
     isCatchingUp: () => true,
     refused: () => [],

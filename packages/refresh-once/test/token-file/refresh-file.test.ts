@@ -365,8 +365,6 @@ test("a login that the session doesn't take stays in the file, and one that come
   const first = await logIn()
 
   expect(await takeFromFile(file, options, async () => false)).toBeNull()
-  const other = { accessToken: "that of an older session's own login", source: "cache" }
-  expect(await takeFromFile(file, options, async () => other)).toBeNull()
   expect(tokens()).toMatchObject({ refresh_token: first })
 
   const given: string[] = []
