@@ -85,5 +85,5 @@ export const EXAMPLES: Examples = {
   renounce: { argument: {}, answer: undefined },
   leave: { argument: {}, answer: undefined },
   remove: { argument: { member: "m.2", holderIsGone: true }, answer: true },
-  revoke: { argument: {}, answer: true },
+  revoke: { argument: { compromised: false }, answer: true },
 }
