@@ -16,7 +16,7 @@ type Cluster = Pick<Coordinator, "catchUp" | "confirmState" | "status"> &
 /** How long to wait for a coordinator that can't confirm its state, in ms. */
 const READY_MS = 10_000
 /** The longest wait of `Session.catchUp`, in ms. */
-const CATCH_UP_MS = 10_000
+export const CATCH_UP_MS = 10_000
 /** The pause between two searches for a quorum, in ms. */
 const SEARCH_PAUSE_MS = 1_000
 
