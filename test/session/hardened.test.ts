@@ -11,6 +11,7 @@ import { isUntouched } from "../../src/session/profile/joinable.ts"
 import { openProfileDirectory } from "../../src/io/machine/profile.ts"
 import { sqliteView } from "../../src/io/storage/sqlite.ts"
 import { decodeEntryWithoutSignature } from "../../src/io/wire/signed.ts"
+import { decodeSnapshotState } from "../../src/member/state/snapshot-check.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 async function joined(session: Session): Promise<{ session: Session; profile: string }> {
@@ -20,13 +21,15 @@ async function joined(session: Session): Promise<{ session: Session; profile: st
   return { session: await open({ profile }), profile }
 }
 
-/** All sets of token keys in the log on this disk. */
+/** All sets of token keys on this disk. A snapshot can replace their entries at any time. */
 function keySets(profile: string): readonly KeySet[] {
-  const entries = sqliteView(join(profile, "state.db")).load()?.entries ?? []
-  return entries.flatMap((one) => {
+  const stored = sqliteView(join(profile, "state.db")).load()
+  if (stored === null) return []
+  const logged = stored.entries.flatMap((one) => {
     const entry = one.type === "app" ? decodeEntryWithoutSignature(one.data) : null
     return entry?.type === "keys" ? [entry.keys] : []
   })
+  return [...(decodeSnapshotState(stored.snapshot.data)?.keys ?? []), ...logged]
 }
 
 test("three devices encrypt their token keys against quantum computers, and can still read each other's tokens", async () => {
