@@ -1,6 +1,6 @@
 /**
  * The one model of the cluster, from which the headline, the picture, the buttons and the events
- * are derived. It is a pure function of the members' reports and of the faults that the user caused.
+ * are derived. It is a pure function of the members' reports and of the injected faults.
  *
  * Only a process that runs can report. The last report of a frozen member says which token it has,
  * and nothing about the cluster.

@@ -219,7 +219,7 @@ export class Playground {
     return this.world.member(who).kill()
   }
 
-  /** Also asks for a new token, because an idle cluster holds no election until it needs a leader. */
+  /** Also asks for a new token, because an idle cluster holds no election. */
   async #killLeader(leader: string): Promise<void> {
     await this.#kill(leader)
     const { focus, hasQuorum } = this.model()

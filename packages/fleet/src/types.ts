@@ -29,7 +29,8 @@ export interface FleetStoreOptions {
   readonly prefix?: string | undefined
   /**
    * Redis only: how many replicas must acknowledge the refresh lock before it is used. `0` also
-   * accepts a Redis that has neither an append-only file nor a replica, whose crash loses the login.
+   * accepts a Redis that has neither an append-only file nor a replica, whose crash loses the
+   * login.
    *
    * @defaultValue enough to form a majority with the primary, based on the highest number of
    *   replicas that were ever connected at once

@@ -1,6 +1,6 @@
 /**
- * A pair that this process has received, and that neither the store nor a lasting spool has. Decides
- * when it is the only copy of the login, and for how long callers don't get it.
+ * A pair that this process has received, and that neither the store nor a lasting spool has.
+ * Decides when it is the only copy of the login, and for how long callers don't get it.
  *
  * A job may exit as soon as it has a token. So while the store responds but fails to save the pair,
  * callers wait for the next write. They get the unsaved pair when one of them times out, or none

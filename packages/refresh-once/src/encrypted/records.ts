@@ -72,7 +72,7 @@ function merged(late: TokenRecord, found: TokenRecord): TokenRecord | null {
 }
 
 interface StoredRecord extends TokenRecord {
-  /** Only read. In the format of 0.14.2, a revoked token that wasn't rotated has it beside `spent`. */
+  /** Only read. In 0.14.2's format, a revoked token that wasn't rotated has it beside `spent`. */
   readonly isUnrotated?: boolean
 }
 

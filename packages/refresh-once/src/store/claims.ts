@@ -1,7 +1,7 @@
 /**
  * Locks in a {@link RefreshStore}. A key holds either an encrypted record or a claim,
- * `!OWNER HEARTBEAT @CONNECTION`. Locking replaces the record by a claim, and unlocking replaces the claim by
- * the next record, each in one compare-and-set.
+ * `!OWNER HEARTBEAT @CONNECTION`. Locking replaces the record by a claim, and unlocking replaces
+ * the claim by the next record, each in one compare-and-set.
  *
  * The holder rewrites its claim every second, and a waiter takes over a claim that has stopped
  * changing, unless the store shows that the holder is still connected. No two clocks are compared.
