@@ -5,7 +5,7 @@ import {
   type RefreshPolicyOptions,
 } from "../core/refresh/planner/refresh-policy.ts"
 import { refreshesWithoutQuorum } from "../core/status/fail-fast.ts"
-import { keepAliveDuring } from "./keep-alive.ts"
+import { keepAliveDuring } from "../io/machine/keep-alive.ts"
 import { effectiveReplayPolicy } from "./login/replay-policy.ts"
 import { ClusterSession, type SessionDependencies } from "./session.ts"
 import { StandbySwitch } from "./standby/coordinator.ts"

@@ -1,7 +1,7 @@
 import { Command } from "commander"
 import { expect, test, vi } from "vitest"
 
-import { raceWithAbort } from "../../../src/session/keep-alive.ts"
+import { raceWithAbort } from "../../../src/io/machine/keep-alive.ts"
 import { type Context, lazyCommandAction } from "../src/context.ts"
 import { Interrupted } from "../src/exit.ts"
 

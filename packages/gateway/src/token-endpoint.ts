@@ -10,7 +10,7 @@
 import { isQuorateError } from "#base/errors"
 import { keyOfTarget } from "#oauth/targets"
 import { isDpopBound } from "#http/authorization"
-import { raceWithAbort } from "#internal/session/keep-alive"
+import { raceWithAbort } from "#internal/io/machine/keep-alive"
 import type { JsonObject } from "#oauth/json"
 import { loginFactsOf } from "#plugin/handover"
 import type { Permit } from "./access.ts"

@@ -1,5 +1,5 @@
 /**
- * Waits by a clock. Callers with an abort signal use `raceWithAbort` of `session/keep-alive.ts`.
+ * Waits by a clock. Callers with an abort signal use `raceWithAbort` of `io/machine/keep-alive.ts`.
  */
 
 import { type Clocks, uptimeWithJumps } from "./wall-jumps.ts"

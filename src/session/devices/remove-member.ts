@@ -2,7 +2,7 @@
 
 import { publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import type { Coordinator, MemberStatus } from "../../core/ports/coordinator.ts"
-import { keepAliveDuring } from "../keep-alive.ts"
+import { keepAliveDuring } from "../../io/machine/keep-alive.ts"
 import type { SessionProvider } from "../login/session-provider.ts"
 import { membersWithUnknownInviter, removeInvited } from "./remove-invited.ts"
 import type { Removal, RemovalOptions } from "../types.ts"

@@ -36,7 +36,7 @@ import type { LoginTokens } from "../../core/ports/commands.ts"
 import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
 import type { LoginEnd, Redirect } from "../../core/ports/redirect.ts"
 import type { LoginOptions } from "../types.ts"
-import { raceWithAbort } from "../keep-alive.ts"
+import { raceWithAbort } from "../../io/machine/keep-alive.ts"
 import {
   type AnswerQueue,
   DEFAULT_REDIRECT_URI,

@@ -7,7 +7,7 @@ import { isQuorateError } from "../../core/base/errors.ts"
 import { withTimeoutOrNull } from "../../core/base/wait.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
-import { raceWithAbort } from "../keep-alive.ts"
+import { raceWithAbort } from "../../io/machine/keep-alive.ts"
 import { isReady, waitUntil } from "../status/wait-for-status.ts"
 
 type Cluster = Pick<Coordinator, "catchUp" | "confirmState" | "status"> &

@@ -3,7 +3,7 @@
 import { lacksVoters, needsLoginFirst, QUORUM_SEARCH_MS } from "../../core/status/fail-fast.ts"
 import type { ClusterStatus, Coordinator } from "../../core/ports/coordinator.ts"
 import { appOutdatedError } from "../../core/base/errors.ts"
-import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
+import { keepAliveDuring, raceWithAbort } from "../../io/machine/keep-alive.ts"
 import { loginDemand } from "../tokens/demand-login.ts"
 import { quorumNotFound, timedOut } from "../tokens/token-errors.ts"
 import { waitUntil } from "../status/wait-for-status.ts"

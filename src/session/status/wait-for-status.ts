@@ -6,7 +6,7 @@ import type { Clock } from "../../core/ports/clock.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
 import { otherDevices } from "../../core/status/devices.ts"
 import { systemClock } from "../../io/machine/clock.ts"
-import { keepAliveDuring, raceWithAbort } from "../keep-alive.ts"
+import { keepAliveDuring, raceWithAbort } from "../../io/machine/keep-alive.ts"
 import type { SavedCluster } from "../profile/inspect.ts"
 import type { ClusterStatus, Joiner, Session } from "../types.ts"
 

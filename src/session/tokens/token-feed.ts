@@ -22,7 +22,7 @@ import {
 } from "../../core/ports/coordinator.ts"
 import { REMINDER_MS } from "../../member/login/waiting-callers.ts"
 import { loginDemand } from "./demand-login.ts"
-import { raceWithAbort } from "../keep-alive.ts"
+import { raceWithAbort } from "../../io/machine/keep-alive.ts"
 import { targetRefused, targetUnknown } from "./token-errors.ts"
 import {
   bestTokenWhileRateLimited,

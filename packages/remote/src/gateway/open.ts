@@ -14,7 +14,7 @@ import {
   parseOriginsOption,
   wrongOptions,
 } from "#internal/session/check-options"
-import { keepAliveDuring } from "#internal/session/keep-alive"
+import { keepAliveDuring } from "#internal/io/machine/keep-alive"
 import { logEvents } from "#internal/session/status/log-events"
 import { ClusterSession } from "#internal/session/session"
 import type { Session } from "#api/types"
