@@ -4,19 +4,17 @@
  * (`io/wire/options/session.ts`). The other processes, its IPC clients, need only these checks.
  */
 
-import { isDeepStrictEqual } from "node:util"
-
-import { type QuorateError, quote, tryOrNull, usageError } from "../core/base/errors.ts"
+import { type QuorateError, quote, usageError } from "../core/base/errors.ts"
 import { isKeyLocation, KEY_LOCATION_RULE } from "../core/base/key-location.ts"
 import { readTarget, type TokenTarget } from "../core/oauth/targets.ts"
 import { parseReplayPolicy } from "../core/oauth/policy.ts"
+import type { KnownProvider } from "../core/oauth/provider.ts"
 import { isKeyHolder, KEY_HOLDER_DESCRIPTION, type KeyOptions } from "../core/ports/key-holder.ts"
 import type { WriteLog } from "../core/ports/log.ts"
 import { type Origins, parseOrigins } from "../io/http/origins.ts"
 import { warnOnce } from "../io/http/warn-once.ts"
 import type { SessionOptions } from "../io/wire/options/session.ts"
 import { providerOf } from "../io/wire/options/settings.ts"
-import type { ProfileRecord } from "./profile/settings.ts"
 import type { GetTokenOptions, LoginOptions } from "./types.ts"
 
 /** @throws QuorateError `INVALID_OPTIONS`. */
@@ -56,22 +54,12 @@ export function parseLogOption({ log }: { readonly log?: unknown }): WriteLog | 
  *
  * @throws QuorateError `INVALID_OPTIONS`.
  */
-export function parseProviderOptions(options: SessionOptions): ProfileRecord["provider"] {
+export function parseProviderOptions(options: SessionOptions): KnownProvider | null {
   const given = options.provider
   if (given === undefined) return null
   const policy = parseReplayPolicy(given.replayPolicy ?? "strict")
   if (!policy.ok) throw wrongOptions(`provider.replayPolicy: ${policy.problem}`)
   return providerOf(given, policy.value)
-}
-
-/** Returns the provider that the options name, or null if the profile hasn't saved it. */
-export function savedProvider(
-  options: SessionOptions,
-  record: ProfileRecord,
-): ProfileRecord["provider"] {
-  const wanted = tryOrNull(() => parseProviderOptions(options))
-  const saved = [record.provider, ...(record.applications ?? [])]
-  return saved.some((one) => isDeepStrictEqual(one, wanted)) ? wanted : null
 }
 
 export function wrongOptions(what: string): QuorateError {

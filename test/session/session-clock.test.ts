@@ -1,6 +1,7 @@
 import { expect, test } from "vitest"
 import { remainingLifetimeMs } from "../../src/core/base/expiry.ts"
-import { obtainIdToken, validIdToken } from "../../src/session/tokens/id-token.ts"
+import { obtainIdToken } from "../../src/session/tokens/id-token.ts"
+import { validIdToken } from "../../src/session/tokens/token-match.ts"
 import { rebaseTokenExpiry } from "../../src/session/profile/cached-token.ts"
 import { ClusterSession } from "../../src/session/session.ts"
 import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"

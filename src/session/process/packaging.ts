@@ -21,6 +21,11 @@ const LOSES_LOGIN = "a crash during a refresh can lose the login"
 const BLOCKS = "after a crash during a refresh, other devices wait until it starts again"
 const CALL = 'Call runProgram() of "quorate/program" first in the main file'
 
+/** The argument that runs `committer.ts`, which must stay beside this file. Null if it is missing. */
+export function committerProgram(): string | null {
+  return siblingProgramArgument(import.meta.url, "committer")
+}
+
 /** Returns what is missing, with its consequence and remedy. Null if nothing is. */
 export function packagingProblem(): string | null {
   const worker = refreshWorkerArguments()
@@ -30,7 +35,7 @@ export function packagingProblem(): string | null {
   if (worker === null) return `This executable has no refresh worker, so ${LOSES_LOGIN}. ${CALL}`
   if (isAppImage()) return `An AppImage's files can vanish when it ends, so ${BLOCKS}`
   if (worker.includes(AS_REFRESH_WORKER)) return null
-  return siblingProgramArgument(import.meta.url, "committer") === null
+  return committerProgram() === null
     ? `This bundle has no committer, so ${BLOCKS}. ${CALL}. In an editor extension, keep quorate out of the bundle`
     : null
 }

@@ -8,13 +8,13 @@ import { systemClock } from "../../io/machine/clock.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
 import { readBlobs } from "../../io/storage/sqlite.ts"
 import type { SessionOptions } from "../../io/wire/options/session.ts"
-import { savedProvider } from "../check-options.ts"
 import {
   cachedToken,
   decryptCachedToken,
   type PersistedToken,
   rebaseTokenExpiry,
 } from "../profile/cached-token.ts"
+import { savedProvider } from "../profile/known-client.ts"
 import { readResting, storeMark } from "../profile/resting.ts"
 import { type ProfileRecord, readRecord } from "../profile/settings.ts"
 import { StandbyFiles } from "../standby/files.ts"

@@ -2,12 +2,27 @@
  * Decides whether an application may open a profile, by the server and the client that it names.
  */
 
+import { isDeepStrictEqual } from "node:util"
+
+import { tryOrNull } from "../../core/base/errors.ts"
 import { awaitLazyImport } from "../../core/base/late.ts"
 import { type KnownProvider, relationTo } from "../../core/oauth/provider.ts"
 import type { ClientIdentity } from "../../core/oauth/types.ts"
 import type { AtRestCipher } from "../../core/ports/crypto.ts"
 import type { ProfileDirectory } from "../../io/machine/profile.ts"
+import type { SessionOptions } from "../../io/wire/options/session.ts"
+import { parseProviderOptions } from "../check-options.ts"
 import type { ProfileRecord } from "./settings.ts"
+
+/** Returns the provider that the options name, or null if the profile hasn't saved it. */
+export function savedProvider(
+  options: SessionOptions,
+  record: ProfileRecord,
+): ProfileRecord["provider"] {
+  const wanted = tryOrNull(() => parseProviderOptions(options))
+  const saved = [record.provider, ...(record.applications ?? [])]
+  return saved.some((one) => isDeepStrictEqual(one, wanted)) ? wanted : null
+}
 
 /**
  * Accepts every version of the application that has used the profile or its cluster, a version that

@@ -4,11 +4,10 @@
  */
 
 import { type QuorateError, retryableError, loginError } from "../../core/base/errors.ts"
-import { expiryDateMs, remainingLifetimeMs } from "../../core/base/expiry.ts"
 import type { Clock } from "../../core/ports/clock.ts"
-import type { Coordinator, CurrentToken } from "../../core/ports/coordinator.ts"
+import type { Coordinator } from "../../core/ports/coordinator.ts"
 import { isOlder } from "../../core/refresh/types.ts"
-import { wasIssuedBefore } from "./token-match.ts"
+import { validIdToken, wasIssuedBefore } from "./token-match.ts"
 import type { GetTokenOptions, IdToken, IdTokenOptions, Session } from "../types.ts"
 import { ID_TOKEN_LENGTH_MAX } from "../../core/oauth/answers/tokens.ts"
 
@@ -16,19 +15,6 @@ export interface IdTokenSource {
   readonly coordinator: Pick<Coordinator, "token">
   readonly clock: Clock
   readonly getToken: Session["getToken"]
-}
-
-/** Returns the current ID token if it is valid for at least `minTtlMs` more. */
-export function validIdToken(
-  token: Pick<CurrentToken, "idToken"> | null,
-  clock: Clock,
-  minTtlMs = 0,
-): IdToken | null {
-  const idToken = token?.idToken ?? null
-  if (idToken === null) return null
-  const leftMs = remainingLifetimeMs(idToken, clock)
-  if (leftMs <= 0 || leftMs < minTtlMs) return null
-  return { idToken: idToken.text, expiresAt: expiryDateMs(idToken, clock) }
 }
 
 /** See `Session.idToken`. @param startedAt when the caller asked, on the uptime clock. */

@@ -5,6 +5,7 @@
 
 import { createHash } from "node:crypto"
 
+import { expiryDateMs, remainingLifetimeMs } from "../../core/base/expiry.ts"
 import { REFRESH_LIMIT_WINDOW_MS } from "../../core/refresh/state/refresh-limit.ts"
 import {
   type Candidate,
@@ -16,7 +17,7 @@ import type { TokenVersion } from "../../core/refresh/types.ts"
 import type { Clock } from "../../core/ports/clock.ts"
 import type { ClusterStatus, CurrentToken } from "../../core/ports/coordinator.ts"
 import { publicToken } from "./token-types.ts"
-import type { Token } from "../types.ts"
+import type { IdToken, Token } from "../types.ts"
 
 /** The issue time of a token is only known to a second, the resolution of the `Date` header. */
 const ISSUE_TIME_ERROR_MS = 1_000
@@ -110,6 +111,19 @@ export function tokenForCaller(
   if (unmet === null) return publicToken(token, source, clock)
   const refreshableAt = Math.round(clock.wallMs() + refreshHoldRemainingMs(token, unmet, clock))
   return { ...publicToken(token, source, clock), unmet, refreshableAt }
+}
+
+/** Returns the current ID token if it is valid for at least `minTtlMs` more. */
+export function validIdToken(
+  token: Pick<CurrentToken, "idToken"> | null,
+  clock: Clock,
+  minTtlMs = 0,
+): IdToken | null {
+  const idToken = token?.idToken ?? null
+  if (idToken === null) return null
+  const leftMs = remainingLifetimeMs(idToken, clock)
+  if (leftMs <= 0 || leftMs < minTtlMs) return null
+  return { idToken: idToken.text, expiresAt: expiryDateMs(idToken, clock) }
 }
 
 export function isRejected(accessToken: string, rejected: string | undefined): boolean {
