@@ -6,8 +6,8 @@
 import { setTimeout as pause } from "node:timers/promises"
 
 import { readTokens } from "../src/core/oauth/answers/tokens.ts"
-import { openSession } from "../src/session/process/open-profile.ts"
-import type { Session, SessionOptions } from "../src/session/types.ts"
+import { openSession } from "../src/session/process/open/open-profile.ts"
+import type { Session, SessionOptions } from "../src/session/contracts/types.ts"
 import type { MintedTokens } from "../cluster/authorization-server/start.ts"
 import { machineMs } from "../cluster/harness/protocol.ts"
 import { ClientWithoutCluster } from "./bare.ts"

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline"
 
 import { keyedSecret } from "../packages/gateway/src/keyed-clients.ts"
 import { readFleetKeys } from "../packages/fleet/src/secret.ts"
-import type { GatewaySessionOptions } from "../src/session/types.ts"
+import type { GatewaySessionOptions } from "../src/session/contracts/types.ts"
 
 /** @param spool the directory in which the gateway keeps its requests */
 export async function ownGateway(

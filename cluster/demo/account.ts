@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs"
 
 import { parseTokenImport } from "../../src/core/oauth/import.ts"
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
-import type { ProviderOptions } from "../../src/session/types.ts"
+import type { ProviderOptions } from "../../src/session/contracts/types.ts"
 import {
   type AuthorizationServer,
   type CommitEvent,

@@ -11,8 +11,8 @@ import { join } from "node:path"
 
 import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
 import type { Identity } from "../../src/core/ports/crypto.ts"
-import { setUp } from "../../src/session/process/open-profile.ts"
-import type { ProviderOptions } from "../../src/session/types.ts"
+import { setUp } from "../../src/session/process/open/open-profile.ts"
+import type { ProviderOptions } from "../../src/session/contracts/types.ts"
 import { parseSessionOptions } from "../../src/io/wire/options/session.ts"
 
 export interface CreatedProfiles {

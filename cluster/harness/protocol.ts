@@ -4,7 +4,7 @@
  */
 
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
-import type { ClusterStatus, ProviderOptions, Stage } from "../../src/session/types.ts"
+import type { ClusterStatus, ProviderOptions, Stage } from "../../src/session/contracts/types.ts"
 import type { OwnClient } from "../own-client.ts"
 import type { Detours } from "../port-redirect.ts"
 

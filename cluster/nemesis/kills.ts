@@ -6,7 +6,7 @@
  */
 
 import { randomBetween, type Random, seededRandom } from "../../src/core/base/random.ts"
-import { readCachedToken } from "../../src/session/profile/cached-token.ts"
+import { readCachedToken } from "../../src/session/profile/state/cached-token.ts"
 import { pick } from "../simulate/world/pick.ts"
 import type { Served } from "./account.ts"
 import { membersGround } from "./members.ts"

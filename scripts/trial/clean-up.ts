@@ -6,7 +6,7 @@ import { basename } from "node:path"
 
 import { endCommitter } from "../../src/io/machine/committer-files.ts"
 import { profileDirectory } from "../../src/io/machine/profile.ts"
-import { deleteStoreNote } from "../../src/session/process/restored-store.ts"
+import { deleteStoreNote } from "../../src/session/process/member/restored-store.ts"
 import type { Device } from "./device.ts"
 import type { Report } from "./report.ts"
 

@@ -29,10 +29,10 @@ import { encodeEntry } from "../io/wire/entries.ts"
 import { decodeProposal } from "../io/wire/proposal-name.ts"
 import { foundingMembers } from "../io/wire/members.ts"
 import { readAuditLine } from "../io/wire/signed.ts"
-import { readFirstLog } from "../session/profile/first-log.ts"
-import { stateOf } from "../session/profile/inspect.ts"
-import { savedProfile } from "../session/profile/profile.ts"
-import { notInitialized } from "../session/profile/settings.ts"
+import { readFirstLog } from "../session/profile/setup/first-log.ts"
+import { stateOf } from "../session/profile/state/inspect.ts"
+import { savedProfile } from "../session/profile/setup/profile.ts"
+import { notInitialized } from "../session/profile/setup/settings.ts"
 
 export interface AuditLine extends EntrySummary, EntryOrigin {
   /**

@@ -1,8 +1,8 @@
 /** Decides whether a command can show a profile's status without starting its member. */
 
 import { profileDirectory } from "../io/machine/profile.ts"
-import { readStoredStart } from "../session/process/stored-start.ts"
-import type { StoredLogin } from "../session/profile/cached-token.ts"
+import { readStoredStart } from "../session/process/open/stored-start.ts"
+import type { StoredLogin } from "../session/profile/state/cached-token.ts"
 
 /**
  * True if a session would open from the record of the last member, and that member was the only

@@ -1,15 +1,15 @@
 /** Opens a session with the choices that a command has beyond those of an application. */
 
 import type { ProfileDirectory } from "../io/machine/profile.ts"
-import type { OpeningChoices } from "../session/process/open-profile.ts"
-import type { onDisk } from "../session/profile/inspect.ts"
-import type { Session, SessionOptions } from "../session/types.ts"
+import type { OpeningChoices } from "../session/process/open/open-profile.ts"
+import type { onDisk } from "../session/profile/state/inspect.ts"
+import type { Session, SessionOptions } from "../session/contracts/types.ts"
 
 export async function openForCommand(
   options: SessionOptions,
   choices: OpeningChoices,
 ): Promise<Session> {
-  const { openSession } = await import("../session/process/open-profile.ts")
+  const { openSession } = await import("../session/process/open/open-profile.ts")
   return openSession(options, choices)
 }
 
@@ -17,6 +17,6 @@ export async function openForCommand(
 export async function readSavedState(
   directory: ProfileDirectory,
 ): Promise<ReturnType<typeof onDisk>> {
-  const inspect = await import("../session/profile/inspect.ts")
+  const inspect = await import("../session/profile/state/inspect.ts")
   return inspect.onDisk(directory)
 }

@@ -2,8 +2,8 @@
 
 import type { ProfileDirectory } from "../io/machine/profile.ts"
 import { sqliteView } from "../io/storage/sqlite.ts"
-import { blobText } from "../session/profile/blob-text.ts"
-import { openKey, type ProfileRecord, readRecord } from "../session/profile/settings.ts"
+import { blobText } from "../session/profile/setup/blob-text.ts"
+import { openKey, type ProfileRecord, readRecord } from "../session/profile/setup/settings.ts"
 
 export {
   differsOnlyInSecret,
@@ -11,8 +11,8 @@ export {
   hasRecord,
   notInitialized,
   openKey,
-} from "../session/profile/settings.ts"
-export type { ProfileRecord } from "../session/profile/settings.ts"
+} from "../session/profile/setup/settings.ts"
+export type { ProfileRecord } from "../session/profile/setup/settings.ts"
 
 /** Returns the profile's settings, or null if it has none yet. */
 export async function readSettings(directory: ProfileDirectory): Promise<ProfileRecord | null> {

@@ -6,10 +6,10 @@
 import type { ProfileDirectory } from "../io/machine/profile.ts"
 import { sqliteStorage } from "../io/storage/sqlite.ts"
 import type { SessionSettings } from "../io/wire/options/session.ts"
-import { foundAgain } from "../session/profile/found-again.ts"
-import { isInUse, isUntouched } from "../session/profile/joinable.ts"
-import { openProfile, type Profile, wantedSettings } from "../session/profile/profile.ts"
-import { openKey } from "../session/profile/settings.ts"
+import { foundAgain } from "../session/profile/state/found-again.ts"
+import { isInUse, isUntouched } from "../session/profile/state/joinable.ts"
+import { openProfile, type Profile, wantedSettings } from "../session/profile/setup/profile.ts"
+import { openKey } from "../session/profile/setup/settings.ts"
 
 export { isInUse, isUntouched }
 

@@ -11,7 +11,7 @@ export {
   mayBeCopy,
   onDisk,
   wasAdmitted,
-} from "../session/profile/inspect.ts"
+} from "../session/profile/state/inspect.ts"
 
 export type AuditEvent = EntrySummary & EntryOrigin
 
@@ -40,4 +40,4 @@ function auditTextOf(data: Uint8Array): readonly string[] {
     return []
   }
 }
-export type { ProfileFacts } from "../session/profile/inspect.ts"
+export type { ProfileFacts } from "../session/profile/state/inspect.ts"

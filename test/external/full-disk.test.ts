@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 import { type Disk, mountDisk } from "../../cluster/nemesis/disk.ts"
 import { machineLock } from "../../src/io/machine/lock.ts"
 import { profileDirectory } from "../../src/io/machine/profile.ts"
-import { readCachedToken } from "../../src/session/profile/cached-token.ts"
+import { readCachedToken } from "../../src/session/profile/state/cached-token.ts"
 import {
   AS_JOB,
   program,

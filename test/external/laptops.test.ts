@@ -7,7 +7,7 @@ import { expect, test } from "vitest"
 
 import type { Machine, RemoteProcess } from "../../cluster/machines.ts"
 import { sqliteView } from "../../src/io/storage/sqlite.ts"
-import { blobText } from "../../src/session/profile/blob-text.ts"
+import { blobText } from "../../src/session/profile/setup/blob-text.ts"
 import { LaptopNetwork } from "./laptop-network.ts"
 
 const POLL = { interval: 500, timeout: 120_000 }

@@ -8,7 +8,7 @@ import { redisFleetStore } from "../../packages/fleet/src/stores/redis.ts"
 import { parseFleetOptions } from "../../packages/fleet/src/wire/options.ts"
 import { OpenAccounts } from "../../packages/fleet/src/accounts.ts"
 import { Fleet } from "../../packages/fleet/src/fleet.ts"
-import type { Session } from "../../src/session/types.ts"
+import type { Session } from "../../src/session/contracts/types.ts"
 import { redisServer } from "../../cluster/stores/redis-server.ts"
 import { login, server } from "../session/profiles.ts"
 

@@ -5,8 +5,8 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { profileDirectory, RELEASED_LOGIN_FILE } from "../../src/io/machine/profile.ts"
 import { dropRefusedLogin, exportLogin, importLogin } from "../../src/plugin/handover.ts"
-import { openKey } from "../../src/session/profile/settings.ts"
-import type { Session } from "../../src/session/types.ts"
+import { openKey } from "../../src/session/profile/setup/settings.ts"
+import type { Session } from "../../src/session/contracts/types.ts"
 import { mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { directory, open } from "../session/profiles.ts"
 

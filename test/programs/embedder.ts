@@ -6,9 +6,9 @@
 import { createInterface } from "node:readline"
 
 import { isQuorateError } from "../../src/core/base/errors.ts"
-import { openSession } from "../../src/session/process/open-profile.ts"
+import { openSession } from "../../src/session/process/open/open-profile.ts"
 import type { FleetSessionOptions } from "../../packages/fleet/src/types.ts"
-import type { GetTokenOptions, Session, SessionOptions } from "../../src/session/types.ts"
+import type { GetTokenOptions, Session, SessionOptions } from "../../src/session/contracts/types.ts"
 
 export type Order =
   | { readonly type: "open"; readonly options: SessionOptions }

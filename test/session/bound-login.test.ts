@@ -8,7 +8,7 @@ import { expect, test, vi } from "vitest"
 import { visit } from "../process/cli/person.ts"
 import { isDpopBound } from "../../src/io/http/authorization.ts"
 import { mockedServer } from "../helpers/mocked-server.ts"
-import { app, inBrowser } from "./login/mocked-login.ts"
+import { app, inBrowser } from "./features/login/mocked-login.ts"
 import { directory, open, server } from "./profiles.ts"
 
 test.each([false, true])(

@@ -4,7 +4,7 @@ import { expect, test, vi } from "vitest"
 
 import type { Session, Token } from "../../src/index.ts"
 import { sqliteView } from "../../src/io/storage/sqlite.ts"
-import { readCachedToken } from "../../src/session/profile/cached-token.ts"
+import { readCachedToken } from "../../src/session/profile/state/cached-token.ts"
 import { codeOf } from "./calls.ts"
 import { loggedIn, login, open, server } from "./profiles.ts"
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest"
 
 import { mockedServer, TOKENS } from "../helpers/mocked-server.ts"
 import { codeOf } from "./calls.ts"
-import { app } from "./login/mocked-login.ts"
+import { app } from "./features/login/mocked-login.ts"
 
 /**
  * A session at a server whose tokens have these lifetimes, in seconds. The last lifetime is

@@ -17,8 +17,8 @@ import type { Demand } from "../../src/core/refresh/types.ts"
 import { type GetTokenOptions, joinCluster, type Session } from "../../src/index.ts"
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import { obtainIdToken } from "../../src/session/tokens/id-token.ts"
-import { TokenSession } from "../../src/session/tokens/tokens.ts"
+import { obtainIdToken } from "../../src/session/features/tokens/id-token.ts"
+import { TokenSession } from "../../src/session/features/tokens/tokens.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 const MINUTE_MS = 60_000

@@ -9,8 +9,12 @@ import { OWN_CAUSES } from "../../src/core/refresh/causes.ts"
 import { describeStage, type StageDescription } from "../../src/core/status/describe.ts"
 import { describeError } from "../../src/core/status/describe-error.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import { failFastError, loginRequired, timedOut } from "../../src/session/tokens/token-errors.ts"
-import type { ClusterStatus } from "../../src/session/types.ts"
+import {
+  failFastError,
+  loginRequired,
+  timedOut,
+} from "../../src/session/features/tokens/token-errors.ts"
+import type { ClusterStatus } from "../../src/session/contracts/types.ts"
 
 const MEMBER = { role: "voter", capability: "full", generation: 1, lastSeen: 1 } as const
 const SELF = { ...MEMBER, id: "a", name: "laptop", connected: true, self: true }

@@ -9,7 +9,7 @@ import { memoryEngine } from "../../cluster/simulate/world/fleet-store.ts"
 import { OpenAccounts } from "../../packages/fleet/src/accounts.ts"
 import { Fleet } from "../../packages/fleet/src/fleet.ts"
 import { sqliteStorage } from "../../src/io/storage/sqlite.ts"
-import type { Session } from "../../src/session/types.ts"
+import type { Session } from "../../src/session/contracts/types.ts"
 import { parseFleetOptions } from "../../packages/fleet/src/wire/options.ts"
 import {
   type ReceivedRequest,
@@ -17,7 +17,7 @@ import {
   type MockedServer,
   TOKENS,
 } from "../helpers/mocked-server.ts"
-import { app, inBrowser } from "./login/mocked-login.ts"
+import { app, inBrowser } from "./features/login/mocked-login.ts"
 import { directory, open } from "./profiles.ts"
 
 const READ = { scope: "read" }

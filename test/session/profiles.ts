@@ -32,7 +32,8 @@ export async function server(
 
 export async function open(options: SessionOptions): Promise<Session> {
   // The key is kept in a file, so that tests leave nothing in the keychain of the person who runs
-  // them. Most tests are about a running member; `process/resting.test.ts` has the default start.
+  // them. Most tests are about a running member; `process/open/resting.test.ts` has the default
+  // start.
   const session = await openSession({ key: "file", waitForMember: true, ...options })
   onTestFinished(() => session.close())
   return session

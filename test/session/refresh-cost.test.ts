@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { systemClock } from "../../src/io/machine/clock.ts"
 import { StatusReport } from "../../src/member/status.ts"
-import { readCachedToken } from "../../src/session/profile/cached-token.ts"
+import { readCachedToken } from "../../src/session/profile/state/cached-token.ts"
 import { loggedIn, server } from "./profiles.ts"
 
 vi.mock("node:fs", { spy: true })

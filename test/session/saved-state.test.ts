@@ -4,8 +4,8 @@ import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../src/core/refresh/state/member-id.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
-import type { ClusterStatus } from "../../src/session/types.ts"
-import { hasLoadedSavedState } from "../../src/session/status/wait-for-status.ts"
+import type { ClusterStatus } from "../../src/session/contracts/types.ts"
+import { hasLoadedSavedState } from "../../src/session/features/status/wait-for-status.ts"
 
 test.for([
   ["a device that was admitted again", ["desk.1", "laptop.1", "laptop.2"], true],

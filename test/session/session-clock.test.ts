@@ -1,9 +1,9 @@
 import { expect, test } from "vitest"
 import { remainingLifetimeMs } from "../../src/core/base/expiry.ts"
-import { obtainIdToken } from "../../src/session/tokens/id-token.ts"
-import { validIdToken } from "../../src/session/tokens/token-match.ts"
-import { rebaseTokenExpiry } from "../../src/session/profile/cached-token.ts"
-import { ClusterSession } from "../../src/session/session.ts"
+import { obtainIdToken } from "../../src/session/features/tokens/id-token.ts"
+import { validIdToken } from "../../src/session/contracts/token-match.ts"
+import { rebaseTokenExpiry } from "../../src/session/profile/state/cached-token.ts"
+import { ClusterSession } from "../../src/session/assembly/session.ts"
 import { memberClock, virtualScheduler } from "../../cluster/simulate/world/clock.ts"
 import { FakeMember } from "../io/machine/fake-member.ts"
 

@@ -10,7 +10,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { atRest } from "../../src/io/crypto/at-rest.ts"
 import { parseSessionOptions } from "../../src/io/wire/options/session.ts"
-import { encodeHandover } from "../../src/session/process/handover.ts"
+import { encodeHandover } from "../../src/session/process/committer/handover.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
 
 const listen = ["127.0.0.1:0"]

@@ -10,7 +10,7 @@ import type { Outage } from "../../cluster/simulate/world/server.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 import type { ReplayPolicy } from "../../src/core/oauth/types.ts"
 import { lastIndexOf } from "../../src/core/raft/durability.ts"
-import { TokenSession } from "../../src/session/tokens/tokens.ts"
+import { TokenSession } from "../../src/session/features/tokens/tokens.ts"
 import { about, during, type Story } from "./during-outage.ts"
 
 const PAGE = { headers: [["content-type", "text/html"]], body: "<html>No</html>" } as const

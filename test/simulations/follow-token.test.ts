@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
-import { followToken } from "../../src/session/tokens/follow-token.ts"
+import { followToken } from "../../src/session/features/tokens/follow-token.ts"
 import { Apart } from "./storage-household.ts"
 
 test.each(["sleep", "pause"] as const)(

@@ -6,8 +6,8 @@ import { providerSettings } from "../../cluster/simulate/story/login.ts"
 import { memberClock } from "../../cluster/simulate/world/clock.ts"
 import { advise } from "../../src/core/status/advice.ts"
 import { describeStage } from "../../src/core/status/describe.ts"
-import { TokenSession } from "../../src/session/tokens/tokens.ts"
-import type { GetTokenOptions } from "../../src/session/types.ts"
+import { TokenSession } from "../../src/session/features/tokens/tokens.ts"
+import type { GetTokenOptions } from "../../src/session/contracts/types.ts"
 import { Scenario, type ScenarioOptions } from "../../cluster/simulate/scenario/scenario.ts"
 
 const MINUTE = 60_000

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest"
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { errorCodeOrNull } from "../../src/core/base/errors.ts"
-import type { Session } from "../../src/session/types.ts"
+import type { Session } from "../../src/session/contracts/types.ts"
 import { Apart } from "./storage-household.ts"
 
 const sessionOf = (device: Device): Session => device.application.session

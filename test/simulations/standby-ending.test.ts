@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
-import { revokesGrantsSeparately } from "../../src/session/standby/matching.ts"
+import { revokesGrantsSeparately } from "../../src/session/profile/standby/matching.ts"
 import { providerSettings } from "../../cluster/simulate/story/login.ts"
 import { SHARED, twoDevices } from "./standby-household.ts"
 

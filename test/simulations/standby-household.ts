@@ -5,7 +5,7 @@ import { expect, onTestFinished } from "vitest"
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { type DevicesOptions, HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { refreshTokenOf } from "../../cluster/simulate/world/server.ts"
-import type { SessionEvent, Token } from "../../src/session/types.ts"
+import type { SessionEvent, Token } from "../../src/session/contracts/types.ts"
 
 /** The number of the shared grant at the server. */
 export const SHARED = 1

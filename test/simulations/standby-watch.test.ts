@@ -1,8 +1,8 @@
 import { expect, test } from "vitest"
 
 import type { ClusterStatus } from "../../src/core/ports/coordinator.ts"
-import { coordinatorOf } from "../../src/session/coordinator-of.ts"
-import { StandbySwitch } from "../../src/session/standby/coordinator.ts"
+import { coordinatorOf } from "../../src/session/contracts/coordinator-of.ts"
+import { StandbySwitch } from "../../src/session/features/standby/coordinator.ts"
 import { twoDevices } from "./standby-household.ts"
 
 test("a gap that the member never announces doesn't end the watch for a standby login", async () => {

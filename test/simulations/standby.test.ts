@@ -1,7 +1,7 @@
 // @module-tag smoke
 
 // The rules of the standby login, in virtual time. Real files and keys are tested in
-// test/session/standby.
+// test/session/features/standby.
 
 import { describe, expect, test } from "vitest"
 

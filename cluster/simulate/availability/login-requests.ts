@@ -1,7 +1,7 @@
 /** The user and the authorization server, as the session's interactive login reaches them. */
 
 import { resolveLoginServer } from "../../../src/io/oauth/login/login.ts"
-import type { LoginRequests } from "../../../src/session/login/authorize.ts"
+import type { LoginRequests } from "../../../src/session/features/login/authorize.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"
 import type { SimulatedServer } from "../world/server.ts"
 import type { World } from "../world/world.ts"

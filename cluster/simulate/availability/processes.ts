@@ -14,7 +14,7 @@ import {
   type CommitterMember,
   type CommitterRole,
   runCommitter,
-} from "../../../src/session/process/committer-life.ts"
+} from "../../../src/session/process/committer/committer-life.ts"
 import type { MemberClock } from "../world/clock.ts"
 import type { AdaptOptions, SimulatedMember } from "../world/watch.ts"
 

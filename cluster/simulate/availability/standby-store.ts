@@ -2,14 +2,14 @@
 
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
 import type { GrantFinding } from "../../../src/core/oauth/grant-finding.ts"
-import type { StandbyPolicy } from "../../../src/session/assemble.ts"
+import type { StandbyPolicy } from "../../../src/session/assembly/assemble.ts"
 import { parseSessionOptions } from "../../../src/io/wire/options/session.ts"
 import type {
   Binding,
   SavedLogin,
   Selection,
   StandbyStore,
-} from "../../../src/session/standby/types.ts"
+} from "../../../src/session/profile/standby/types.ts"
 import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 

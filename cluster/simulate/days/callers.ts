@@ -2,7 +2,7 @@
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"
 import { describeStage } from "../../../src/core/status/describe.ts"
-import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
+import type { GetTokenOptions, Token } from "../../../src/session/contracts/types.ts"
 import type { Device } from "../availability/device.ts"
 import { HOUR_MS } from "../scenario/scenario.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"

@@ -1,7 +1,7 @@
 /** The commands that a user gives through the application. The judges watch each one. */
 
 import { refusedError } from "../../../src/core/base/errors.ts"
-import type { LoginOptions } from "../../../src/session/types.ts"
+import type { LoginOptions } from "../../../src/session/contracts/types.ts"
 import type { Device } from "../availability/device.ts"
 import { refreshTokenOf } from "../world/server.ts"
 import { codeOf } from "./callers.ts"

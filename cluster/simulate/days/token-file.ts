@@ -1,7 +1,7 @@
 /** A program that never calls, and only reads what the production loop of a token file writes. */
 
 import { seededRandom } from "../../../src/core/base/random.ts"
-import { followToken } from "../../../src/session/tokens/follow-token.ts"
+import { followToken } from "../../../src/session/features/tokens/follow-token.ts"
 import type { Device } from "../availability/device.ts"
 import { refreshTokenOf } from "../world/server.ts"
 

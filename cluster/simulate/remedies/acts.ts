@@ -2,7 +2,7 @@
 
 import { isStorageWitness } from "../../../src/core/refresh/state/member-id.ts"
 import { isOlder } from "../../../src/core/refresh/types.ts"
-import type { Removal, RemovalOptions } from "../../../src/session/types.ts"
+import type { Removal, RemovalOptions } from "../../../src/session/contracts/types.ts"
 import type { Device } from "../availability/device.ts"
 import type { Scenario } from "../scenario/scenario.ts"
 import { isAlone } from "../story/invariants.ts"

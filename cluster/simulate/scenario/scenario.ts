@@ -16,8 +16,8 @@ import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id
 import { firstIdOf } from "../../../src/core/refresh/state/members.ts"
 import { HYBRID_MEMBERS_MAX } from "../../../src/core/refresh/state/token-keys.ts"
 import type { Capability, ClusterState } from "../../../src/core/refresh/types.ts"
-import { standbyHooks } from "../../../src/session/standby/member-hooks.ts"
-import type { GetTokenOptions, Token } from "../../../src/session/types.ts"
+import { standbyHooks } from "../../../src/session/profile/standby/member-hooks.ts"
+import type { GetTokenOptions, Token } from "../../../src/session/contracts/types.ts"
 import { Device } from "../availability/device.ts"
 import {
   type LoginRequest,

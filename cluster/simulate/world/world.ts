@@ -24,7 +24,7 @@ import {
   type FoundingMember,
   type MembersFile,
 } from "../../../src/io/wire/members.ts"
-import type { StandbyHooks } from "../../../src/session/standby/member-hooks.ts"
+import type { StandbyHooks } from "../../../src/session/profile/standby/member-hooks.ts"
 import { type Scheduler, virtualScheduler } from "./clock.ts"
 import { type MemberRelease, TODAY } from "./member-release.ts"
 import { simulatedNetwork, type SimulatedNetwork } from "./network.ts"

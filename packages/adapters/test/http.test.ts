@@ -8,7 +8,7 @@ import { expect, test, vi } from "vitest"
 import { attachSession } from "../src/axios.ts"
 import { fetchFor } from "../src/fetch.ts"
 import { SessionAuthClient } from "../src/google.ts"
-import type { Session } from "../../../src/session/types.ts"
+import type { Session } from "../../../src/session/contracts/types.ts"
 import {
   REFRESHES_WITH_PAUSE,
   rejectingEndpoint,

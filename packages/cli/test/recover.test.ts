@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
 import { previewText } from "../src/commands/repair/recover.ts"
-import type { MemberStatus } from "../../../src/session/types.ts"
+import type { MemberStatus } from "../../../src/session/contracts/types.ts"
 import { SETTLED } from "./samples.ts"
 
 const device = (name: string, connected: boolean): MemberStatus => ({

@@ -6,7 +6,7 @@ import { invitedText, memberMeant } from "../src/commands/repair/remove.ts"
 import { STORAGE_WITNESS_KEY } from "../../../src/core/refresh/state/member-id.ts"
 import { identityFrom } from "../../../src/io/crypto/identity.ts"
 import { fingerprint } from "../../../src/io/crypto/member-key.ts"
-import type { MemberStatus } from "../../../src/session/types.ts"
+import type { MemberStatus } from "../../../src/session/contracts/types.ts"
 
 const keyOf = (seed: string): string =>
   identityFrom(createHash("sha512").update(seed).digest()).memberKey

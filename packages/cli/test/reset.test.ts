@@ -10,7 +10,7 @@ import type { Context } from "../src/context.ts"
 import { readOrCreateClientSecret } from "../../gateway/src/clients.ts"
 import type { Session } from "../../../src/index.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { hostLock } from "../../../src/session/profile/profile.ts"
+import { hostLock } from "../../../src/session/profile/setup/profile.ts"
 import { directory } from "../../../test/session/profiles.ts"
 
 /**

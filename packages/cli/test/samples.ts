@@ -1,6 +1,6 @@
 /** A status and a token as a session returns them. The time is 1,000 s after the epoch. */
 
-import type { ClusterStatus, Token } from "../../../src/session/types.ts"
+import type { ClusterStatus, Token } from "../../../src/session/contracts/types.ts"
 
 export const SETTLED: ClusterStatus = {
   stage: "ready",

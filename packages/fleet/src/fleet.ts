@@ -6,7 +6,7 @@
 import { createHash, randomBytes } from "node:crypto"
 import { setTimeout as pause } from "node:timers/promises"
 
-import { wrongOptions } from "#internal/session/check-options"
+import { wrongOptions } from "#internal/session/contracts/check-options"
 import { invariant } from "#base/assert"
 import { type QuorateError, quote } from "#base/errors"
 import { withTimeoutOrNull } from "#base/wait"

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto"
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { statusJson } from "../../../src/session/status/json.ts"
+import { statusJson } from "../../../src/session/features/status/json.ts"
 import { loggedIn, server } from "../../../test/session/profiles.ts"
 import { type Frame, inFrontOf, listen, served, soon } from "./gateways.ts"
 

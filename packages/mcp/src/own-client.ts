@@ -10,7 +10,7 @@ import { hostName } from "#internal/io/machine/system-names"
 import type { FoundLogin } from "./find-login.ts"
 import type { RemoteLoginOptions } from "./log-in.ts"
 import type { OwnClient, LoginFolder } from "./login-folder.ts"
-import { LOGIN_TIMEOUT_MS } from "#internal/session/login/time-limit"
+import { LOGIN_TIMEOUT_MS } from "#internal/session/features/login/time-limit"
 import { redirectUris } from "./redirect-ports.ts"
 
 /** The client for a login, and the profile that has it. */

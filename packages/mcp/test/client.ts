@@ -12,7 +12,7 @@ import { onTestFinished } from "vitest"
 import { bridge, type BridgeOptions } from "../src/bridge.ts"
 import { HttpBridge } from "../src/http-bridge.ts"
 import { type TokenSource, HttpClient } from "../src/http-client.ts"
-import type { Token } from "../../../src/session/types.ts"
+import type { Token } from "../../../src/session/contracts/types.ts"
 
 interface Answer {
   readonly id?: string | number | null

@@ -10,7 +10,7 @@ import type { RemoteServer } from "./remote-server.ts"
 import { mockedServer } from "../../../test/helpers/mocked-server.ts"
 import { visit } from "../../../test/process/cli/person.ts"
 import { serve } from "../../adapters/test/api.ts"
-import { joinCluster } from "../../../src/session/invite/join.ts"
+import { joinCluster } from "../../../src/session/process/join/join.ts"
 import { directory, open } from "../../../test/session/profiles.ts"
 
 beforeEach(ownHome)

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { cutOff, inBrowser, twoDevices } from "../../../test/session/standby/devices.ts"
+import { cutOff, inBrowser, twoDevices } from "../../../test/session/features/standby/devices.ts"
 import { sessionMetrics } from "../src/prometheus.ts"
 import { seriesOf } from "./metered.ts"
 

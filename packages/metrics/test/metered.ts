@@ -7,7 +7,7 @@ import type {
   Coordinator,
   CurrentToken,
 } from "../../../src/core/ports/coordinator.ts"
-import { ClusterSession } from "../../../src/session/session.ts"
+import { ClusterSession } from "../../../src/session/assembly/session.ts"
 import { memberClock, virtualScheduler } from "../../../cluster/simulate/world/clock.ts"
 
 /** The time at which the simulated world begins. */

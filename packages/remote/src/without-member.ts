@@ -2,7 +2,7 @@
 
 import type { QuorateError } from "#base/errors"
 import type { Coordinator, TokenSource } from "#internal/core/ports/coordinator"
-import { coordinatorOf } from "#internal/session/coordinator-of"
+import { coordinatorOf } from "#internal/session/contracts/coordinator-of"
 
 /** @param refusal makes the error for each command that would change the login or the cluster. */
 export function withoutMember(source: TokenSource, refusal: () => QuorateError): Coordinator {

@@ -1,7 +1,7 @@
 /**
  * Where the response to a login in the browser arrives: at a server on this machine's loopback
  * address (`io/oauth/login/loopback-redirect.ts`), or at a URL of the application's own scheme
- * (`session/login/redirect-inbox.ts`).
+ * (`session/features/login/redirect-inbox.ts`).
  */
 
 /**

@@ -1,7 +1,7 @@
 /**
  * The switch between the shared login and this device's standby login, as a pure state machine. It
  * decides whose tokens callers get, which login is asked to refresh, and when the user is offered a
- * standby login. `session/standby` gathers the facts and carries the decision out.
+ * standby login. `session/features/standby` gathers the facts and carries the decision out.
  *
  * The switch only asks for refreshes. Whether a refresh token is sent is decided by `maySend`.
  */

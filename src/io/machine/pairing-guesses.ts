@@ -1,7 +1,7 @@
 /**
  * Counts wrong pairing codes of a profile across all its processes. After three wrong codes, no new
  * code is given out until ten minutes after the last one. Each code allows only one guess, see
- * `src/session/invite/short-code.ts`.
+ * `src/session/features/invite/short-code.ts`.
  */
 
 import { readFileSync, writeFileSync } from "node:fs"

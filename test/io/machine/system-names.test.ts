@@ -4,7 +4,7 @@ import { expect, test } from "vitest"
 
 import { readBootId, systemClock } from "../../../src/io/machine/clock.ts"
 import { userName } from "../../../src/io/machine/system-names.ts"
-import { joinCluster } from "../../../src/session/invite/join.ts"
+import { joinCluster } from "../../../src/session/process/join/join.ts"
 import { directory, loggedIn, open, server } from "../../session/profiles.ts"
 import { replaceIn } from "./imitated.ts"
 

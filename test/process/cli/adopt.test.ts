@@ -22,7 +22,7 @@ import { remotesIn } from "../../../packages/gateway/src/program-file.ts"
 import { gatewayIdentityKey } from "../../../packages/gateway/src/user-gateway.ts"
 import { gatewayOf } from "../../../packages/gateway/test/gateways.ts"
 import { mockedServer, TOKENS } from "../../helpers/mocked-server.ts"
-import { app } from "../../session/login/mocked-login.ts"
+import { app } from "../../session/features/login/mocked-login.ts"
 import { adoptingLab, refreshLikeRclone } from "./adopting.ts"
 import { lab } from "./quorate.ts"
 

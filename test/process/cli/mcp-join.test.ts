@@ -4,7 +4,7 @@ import { join as inFolder } from "node:path"
 import { expect, test } from "vitest"
 
 import { openSession } from "../../../src/session/open.ts"
-import type { MemberStatus } from "../../../src/session/types.ts"
+import type { MemberStatus } from "../../../src/session/contracts/types.ts"
 import { remoteServer } from "../../../packages/mcp/test/remote.ts"
 import type { RemoteServer } from "../../../packages/mcp/test/remote-server.ts"
 import { Desktop } from "./desktop.ts"

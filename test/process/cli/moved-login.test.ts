@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { Computer, namedServer } from "../../session/login/app-updates.ts"
+import { Computer, namedServer } from "../../session/features/login/app-updates.ts"
 import { open } from "../../session/profiles.ts"
 import { lab } from "./quorate.ts"
 

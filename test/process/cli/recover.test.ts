@@ -4,7 +4,7 @@ import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { openSession } from "../../../src/session/process/open-profile.ts"
+import { openSession } from "../../../src/session/process/open/open-profile.ts"
 import { deskAndPhone } from "./devices.ts"
 import { lab, type Lab, type Running } from "./quorate.ts"
 

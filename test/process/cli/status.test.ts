@@ -8,8 +8,8 @@ import * as profiles from "../../session/profiles.ts"
 import { restsAlone } from "../../../src/admin/resting.ts"
 import { joinCluster } from "../../../src/index.ts"
 import { profileDirectory, RESTING_FILE } from "../../../src/io/machine/profile.ts"
-import { readStoredLogin } from "../../../src/session/profile/cached-token.ts"
-import { storeMark } from "../../../src/session/profile/resting.ts"
+import { readStoredLogin } from "../../../src/session/profile/state/cached-token.ts"
+import { storeMark } from "../../../src/session/profile/state/resting.ts"
 
 /** Every member writes to the store when it starts. */
 async function startsMember({ profile }: Lab, run: () => Promise<unknown>): Promise<boolean> {

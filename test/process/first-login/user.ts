@@ -6,7 +6,7 @@ import { join } from "node:path"
 
 import { onTestFinished, vi } from "vitest"
 
-import { LOGIN_TIMEOUT_MS } from "../../../src/session/login/time-limit.ts"
+import { LOGIN_TIMEOUT_MS } from "../../../src/session/features/login/time-limit.ts"
 import { directory } from "../../session/profiles.ts"
 import { visit } from "../cli/person.ts"
 import { type CommandResult, runHere } from "../cli/run-here.ts"

@@ -11,7 +11,7 @@ import { join } from "node:path"
 import { expect, test } from "vitest"
 
 import type { ClusterStatus } from "../../../src/index.ts"
-import { namedServer } from "../../session/login/app-updates.ts"
+import { namedServer } from "../../session/features/login/app-updates.ts"
 import { directory } from "../../session/profiles.ts"
 import { bundledApplication, Computer } from "./computer.ts"
 

@@ -11,7 +11,7 @@ import { expect, test, vi } from "vitest"
 
 import { programOf } from "../../../cluster/programs.ts"
 import { randomBetween, seededRandom } from "../../../src/core/base/random.ts"
-import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
+import { readCachedToken } from "../../../src/session/profile/state/cached-token.ts"
 import {
   application,
   letAnswer,

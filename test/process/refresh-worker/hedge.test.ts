@@ -3,7 +3,7 @@
 
 import { expect, test, vi } from "vitest"
 
-import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
+import { readCachedToken } from "../../../src/session/profile/state/cached-token.ts"
 import { encodePipeMessage, PipeReader } from "../../../src/member/refresh-worker/pipe-messages.ts"
 import { untilUnused } from "../../helpers/folders.ts"
 import { primaryAndIpcClients, program, startServer } from "../session/programs.ts"

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { expect, test, vi } from "vitest"
 
 import { refreshWorkersOf, processesRunning, servantsOf } from "../../../cluster/processes.ts"
-import { readCachedToken } from "../../../src/session/profile/cached-token.ts"
+import { readCachedToken } from "../../../src/session/profile/state/cached-token.ts"
 import { untilUnused } from "../../helpers/folders.ts"
 import { lab, objectOf } from "../cli/quorate.ts"
 import {

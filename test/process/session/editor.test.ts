@@ -8,7 +8,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { bundled, Window } from "../../../examples/without-vscode/window.ts"
 import { readTokens } from "../../../src/core/oauth/answers/tokens.ts"
-import { openSession } from "../../../src/session/process/open-profile.ts"
+import { openSession } from "../../../src/session/process/open/open-profile.ts"
 import type {
   AuthorizationServer,
   AuthorizationServerOptions,

@@ -45,7 +45,7 @@ test("an IPC client loads neither zod nor libp2p nor an OAuth library", { retry:
     await session.close()
   `)
 
-  expect(urls.some((url) => url.endsWith("/session/process/open-profile.ts"))).toBe(true)
+  expect(urls.some((url) => url.endsWith("/session/process/open/open-profile.ts"))).toBe(true)
   const packages = packagesOf(urls)
   expect(packages).toContain("msgpackr")
   expect(packages.filter((name) => /zod|libp2p|oauth4webapi/.test(name))).toEqual([])
@@ -61,7 +61,7 @@ test(
     const urls = await modulesOf(`
     import { openSession } from ${moduleUrl("src/index.ts")}
     const session = await openSession({ profile: ${JSON.stringify(at.profile)} })
-    const rehearsal = ${moduleUrl("src/session/process/warm-up.ts")}
+    const rehearsal = ${moduleUrl("src/session/process/open/warm-up.ts")}
     while (!loaded.includes(rehearsal)) await new Promise((resolve) => setTimeout(resolve, 20))
     await (await import(rehearsal)).prepare()
     await session.close()
@@ -79,7 +79,7 @@ test("reading the cached token loads no package, and needs no primary process", 
   await primary.close()
 
   const urls = await modulesOf(`
-    import { readCachedToken } from ${moduleUrl("src/session/profile/cached-token.ts")}
+    import { readCachedToken } from ${moduleUrl("src/session/profile/state/cached-token.ts")}
     if ((await readCachedToken(${JSON.stringify(at.profile)}))?.generation !== 2) throw new Error("no token")
   `)
 

@@ -17,7 +17,7 @@ import { stateOfProcess } from "../../../cluster/processes.ts"
 import { programOf } from "../../../cluster/programs.ts"
 import type { FleetSessionOptions } from "../../../packages/fleet/src/types.ts"
 import type { ProviderOptions } from "../../../src/io/wire/options/session.ts"
-import type { ClusterStatus, GetTokenOptions, Token } from "../../../src/session/types.ts"
+import type { ClusterStatus, GetTokenOptions, Token } from "../../../src/session/contracts/types.ts"
 import type {
   AuthorizationServer,
   AuthorizationServerOptions,

@@ -10,7 +10,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 import { attempts } from "../../../cluster/harness/journals.ts"
 import { machineLock } from "../../../src/io/machine/lock.ts"
 import { openProfileDirectory } from "../../../src/io/machine/profile.ts"
-import { openSession } from "../../../src/session/process/open-profile.ts"
+import { openSession } from "../../../src/session/process/open/open-profile.ts"
 import {
   AS_JOB,
   letAnswer,

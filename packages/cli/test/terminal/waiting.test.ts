@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest"
 
 import { closeAfterPendingRefresh, printWaitReasons } from "../../src/terminal/waiting.ts"
 import { STORAGE_WITNESS_KEY } from "../../../../src/core/refresh/state/member-id.ts"
-import type { ClusterStatus } from "../../../../src/session/types.ts"
+import type { ClusterStatus } from "../../../../src/session/contracts/types.ts"
 
 const member = (name: string, more: object = {}) => ({ id: name, name, connected: true, ...more })
 const DESK = member("desk", { self: true })

@@ -9,7 +9,7 @@
 
 import type { RefreshPlanner } from "#internal/core/refresh/planner/planner"
 import type { StateMachine } from "#internal/member/state/state-machine"
-import type { Withholding } from "#internal/session/tokens/token-wait"
+import type { Withholding } from "#internal/session/features/tokens/token-wait"
 import type { RecordLog } from "./record-log.ts"
 import type { StoreHealth } from "./store-health.ts"
 import type { FleetLoginOptions } from "./types.ts"

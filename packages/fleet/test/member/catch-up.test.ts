@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { ClusterSession } from "../../../../src/session/session.ts"
+import { ClusterSession } from "../../../../src/session/assembly/session.ts"
 import { rejectDeviceCommand } from "../../src/member/commands.ts"
 import { Fleet } from "./fleet.ts"
 

@@ -5,8 +5,8 @@ import { expect, test } from "vitest"
 
 import type { FleetWorldOptions } from "../../../../cluster/simulate/fleet/world.ts"
 import { seededRandom } from "../../../../src/core/base/random.ts"
-import { TokenSession } from "../../../../src/session/tokens/tokens.ts"
-import type { GetTokenOptions } from "../../../../src/session/types.ts"
+import { TokenSession } from "../../../../src/session/features/tokens/tokens.ts"
+import type { GetTokenOptions } from "../../../../src/session/contracts/types.ts"
 import { Fleet } from "./fleet.ts"
 
 const MULTI_USE = { policy: { type: "multi-use" } } as const

@@ -16,9 +16,9 @@ import {
   parseLogOption,
   parseOriginsOption,
   wrongOptions,
-} from "#internal/session/check-options"
-import { logEvents } from "#internal/session/status/log-events"
-import { ClusterSession } from "#internal/session/session"
+} from "#internal/session/contracts/check-options"
+import { logEvents } from "#internal/session/features/status/log-events"
+import { ClusterSession } from "#internal/session/assembly/session"
 import type { FollowedTool, Session } from "#api/types"
 import { QuorateError } from "#base/errors"
 import { withoutMember } from "../without-member.ts"

@@ -13,10 +13,10 @@ import {
   parseLogOption,
   parseOriginsOption,
   wrongOptions,
-} from "#internal/session/check-options"
+} from "#internal/session/contracts/check-options"
 import { keepAliveDuring } from "#internal/io/machine/keep-alive"
-import { logEvents } from "#internal/session/status/log-events"
-import { ClusterSession } from "#internal/session/session"
+import { logEvents } from "#internal/session/features/status/log-events"
+import { ClusterSession } from "#internal/session/assembly/session"
 import type { Session } from "#api/types"
 import { QuorateError } from "#base/errors"
 import { withoutMember } from "../without-member.ts"

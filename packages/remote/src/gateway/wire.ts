@@ -73,7 +73,7 @@ export function eventReader(tell: (type: string, value: unknown) => void): (text
   }
 }
 
-/** Converts a status or a member from JSON, as `session/status/json.ts` writes it. */
+/** Converts a status or a member from JSON, as `session/features/status/json.ts` writes it. */
 export function fromJson(json: Fields): Fields {
   const named = Object.entries(json).map(([key, value]) => {
     const name = key.replace(/_[a-z]/g, ([, letter = ""]) => letter.toUpperCase())

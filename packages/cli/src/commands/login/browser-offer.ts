@@ -5,7 +5,7 @@
 
 import { isQuorateError, type QuorateError, withErrorMessage } from "#base/errors"
 import { DEVICE_FLOW_REFUSED } from "#internal/io/oauth/login/steps"
-import { isBrowserRemote } from "#internal/session/login/port-forwarding"
+import { isBrowserRemote } from "#internal/session/features/login/port-forwarding"
 import type { Context } from "../../context.ts"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
 

@@ -1,7 +1,7 @@
 /** What the user reads at each step of a login, on this machine or over SSH. */
 
-import { forwardingAdvice, isBrowserRemote } from "#internal/session/login/port-forwarding"
-import { LOGIN_TIMEOUT_MS } from "#internal/session/login/time-limit"
+import { forwardingAdvice, isBrowserRemote } from "#internal/session/features/login/port-forwarding"
+import { LOGIN_TIMEOUT_MS } from "#internal/session/features/login/time-limit"
 import type { LoginOptions, LoginStep } from "#api/types"
 import { durationText } from "../../terminal/text.ts"
 

@@ -1,0 +1,32 @@
+/** What `completed()` says about a device that has joined. */
+
+import { publicKeyFromMemberId } from "../../../core/refresh/state/member-id.ts"
+import { statusOfNewcomer, whenAlone } from "../../../core/status/alone.ts"
+import { adviceOf } from "../../../core/status/describe.ts"
+import { type OwnTexts, stageTexts } from "../../../core/status/texts.ts"
+import type { ClusterStatus, InvitationEnd, Joiner } from "../../contracts/types.ts"
+
+/** @param status the inviter's. */
+export function setupResult(
+  status: ClusterStatus,
+  joiner: Joiner,
+  refreshesWithoutQuorum: boolean,
+  texts?: OwnTexts,
+): InvitationEnd {
+  const member = status.members.find(
+    ({ id }) => `did:key:${publicKeyFromMemberId(id)}` === joiner.did,
+  )
+  if (member === undefined) return { type: "joined", joiner, worksAlone: false }
+  const there = statusOfNewcomer(status, member.id)
+  const { getsTokens, precautions } = whenAlone(there, {
+    lacksFallback: !refreshesWithoutQuorum,
+    refreshesWithoutQuorum,
+  })
+  const [first] = precautions
+  return {
+    type: "joined",
+    joiner,
+    worksAlone: getsTokens,
+    ...(first !== undefined && { advice: adviceOf(there, first, stageTexts("en", texts)) }),
+  }
+}
