@@ -4,7 +4,8 @@
  */
 
 import { sanitizeLine } from "#base/errors"
-import type { TextStyle } from "./output.ts"
+
+export type TextStyle = "good" | "warning" | "bad" | "faint" | "strong"
 
 /** Colours a piece of text, or returns it as it is. */
 export type Painter = (paint: TextStyle, text: string) => string

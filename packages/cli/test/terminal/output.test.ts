@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers"
 
 import { expect, test } from "vitest"
 
-import { eventPrinter, printedEvent } from "../../src/commands/basic/run.ts"
+import { eventPrinter, printedEvent } from "../../src/foreground.ts"
 import { confirmed } from "../../src/terminal/confirm.ts"
 import { checkText } from "../../src/doctor/check.ts"
 import { membersCheck } from "../../src/doctor/login.ts"

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest"
 
-import { printedEvent } from "../../src/commands/basic/run.ts"
+import { printedEvent } from "../../src/foreground.ts"
 import {
   durationText,
   wrapTerminalText,

@@ -38,9 +38,10 @@ import { openSession } from "#api/open"
 import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
+import { eventPrinter, host, stoppedBy, type Tell, untilStopped } from "../../foreground.ts"
 import { withSessionUntilDone, requireProfile } from "../../with-session.ts"
+import { keepGatewayRunning } from "./one-gateway.ts"
 import { showDashboard } from "./show-dashboard.ts"
-import { eventPrinter, host, stoppedBy, type Tell, untilStopped } from "../basic/run.ts"
 
 interface GatewayCommandOptions {
   readonly untilStdinEnds?: boolean
@@ -78,9 +79,9 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
     })
     if (served === null) {
       // If the process with the other gateway ends, this one may take over.
-      const { serveAdopted } = await import("./for-programs.ts")
-      const others = serveAdopted(session, context, signal, tell, true)
-      await Promise.all([host(session, context, tell), others])
+      const takeOver = (url: string): Promise<Gateway> =>
+        listenForPrograms(session, context, url, tell)
+      await Promise.all([keepGatewayRunning(takeOver, signal, tell), host(session, context, tell)])
       return
     }
     try {
