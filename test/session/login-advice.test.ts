@@ -6,8 +6,12 @@ import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import type { QuorateError } from "../../src/core/base/errors.ts"
 import { codesOf, REFUSAL_KINDS } from "../../src/core/oauth/servers/refusals.ts"
 import { OWN_CAUSES } from "../../src/core/refresh/causes.ts"
+import { asksForLogin, reasonOf } from "../../src/core/status/advice.ts"
 import { describeStage, type StageDescription } from "../../src/core/status/describe.ts"
 import { describeError } from "../../src/core/status/describe-error.ts"
+import { stageTexts } from "../../src/core/status/texts.ts"
+import { actionIsLogin } from "../../src/core/status/traits.ts"
+import { errorFromPrimary, failureToSend } from "../../src/io/machine/ipc/ipc-protocol.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../src/io/wire/status-fields.ts"
 import {
   failFastError,
@@ -53,6 +57,26 @@ test.for<[string, Partial<ClusterStatus>]>([
 
   expect(statuses.length).toBeGreaterThan(10)
   expect(deadEnds.map(({ cause }) => cause)).toEqual([])
+})
+
+test("the reasons whose action counts as a login are those whose text says so", () => {
+  const reasons = [...new Set(CAUSES.map((cause) => reasonOf("connecting", cause)))]
+
+  expect(reasons.filter(actionIsLogin)).toEqual(
+    reasons.filter((reason) => OFFER.test(stageTexts().actions[reason] ?? "")),
+  )
+})
+
+test("the fields that 0.14.2 also sends say whether an error's hint is a plain login", () => {
+  const errors = CAUSES.map((cause) =>
+    loginRequired({ ...INITIAL_CLUSTER_STATUS, stage: "relogin", cause }),
+  )
+  const others = errors.filter((error) => !asksForLogin(errorFromPrimary(failureToSend(error))))
+
+  expect(others).toEqual(errors.filter(({ hint }) => hint !== "call `login()`"))
+  expect(others.map(({ statusCause }) => statusCause)).toEqual(
+    expect.arrayContaining(["stuck", "no_credentials", "removed"]),
+  )
 })
 
 test("a read-only device is told where to log in", () => {

@@ -33,9 +33,7 @@ export function describeFailure(thrown: unknown): PrintedFailure {
   const error = asTooManyFilesError(thrown) ?? thrown
   if (isQuorateError(error)) {
     const { code, message, statusCause } = error
-    // A command with a hint of its own doesn't look for a login.
-    const isUsual = code === "NOT_INITIALIZED" && error.hint?.startsWith("call ") === true
-    const near = isUsual ? findProfileSubfolder(currentFolder()) : null
+    const near = error.problem === "no_profile" ? findProfileSubfolder(currentFolder()) : null
     const hint =
       near === null
         ? error.hint

@@ -9,6 +9,7 @@
 
 import { isQuorateError } from "#base/errors"
 import { keyOfTarget } from "#oauth/targets"
+import { asksForLogin } from "#internal/core/status/advice"
 import { isDpopBound } from "#http/authorization"
 import { raceWithAbort } from "#internal/io/machine/keep-alive"
 import type { JsonObject } from "#oauth/json"
@@ -153,7 +154,7 @@ export class TokenEndpoint {
         if (!permit.holds) return LOGIN_HAS_MOVED
         const usual = rewriteHintForCli(error.hint ?? LOG_IN)
         // The way to log in may name files, and the program may run on another machine.
-        const hint = usual.startsWith(LOG_IN) && isSharedClient(permit.client) ? SEE_STATUS : usual
+        const hint = asksForLogin(error) && isSharedClient(permit.client) ? SEE_STATUS : usual
         const named = hint.replaceAll("`quorate ", `\`${cliPrefixForProfile(permit.account)} `)
         return oauthErrorResponse(400, "invalid_grant", `${error.message}: ${named}`)
       }

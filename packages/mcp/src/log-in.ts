@@ -69,7 +69,8 @@ export async function logIn(
     folder.writeProgress({})
     const show = (step: LoginStep): void => {
       const task = loginStepInstruction(step)
-      if (task !== null) folder.writeProgress({ task })
+      const page = step.type === "page" ? step.url : undefined
+      if (task !== null) folder.writeProgress({ task, page })
       progress(step)
     }
     const result = await makeLogin(folder, options, show, signal)

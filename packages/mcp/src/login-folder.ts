@@ -65,6 +65,8 @@ export interface LoginProgress {
   readonly at: number
   /** What the user has to do, in one line, or null if there is nothing to do yet. */
   readonly task: string | null
+  /** The login page, if the task is to log in there. */
+  readonly page?: string | undefined
   /**
    * `declined` if the user rejected, or did nothing for too long. Null if the login is in progress,
    * provided that the process still exists.

@@ -273,6 +273,27 @@ test(
   },
 )
 
+test("a login that has started tells other programs its page", async () => {
+  const options = { url: (await remoteServer()).url, key: "file", way: "browser" } as const
+  const folder = loginFolderFor(options)
+  const stop = new AbortController()
+  const seen: (string | undefined)[] = []
+
+  const login = logIn(
+    folder,
+    { ...options, openBrowser: () => {} },
+    (step) => {
+      if (step.type !== "page") return
+      seen.push(step.url, folder.progress()?.page)
+      stop.abort()
+    },
+    stop.signal,
+  )
+  await login.catch(() => {})
+
+  expect(seen).toEqual([expect.stringMatching(/^http:/), seen[0]])
+})
+
 test("a machine that shares a login keeps it when the other one needs another client", async () => {
   const remote = await remoteServer()
   const options = { url: remote.url, key: "file" } as const

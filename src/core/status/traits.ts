@@ -10,6 +10,7 @@ type Trait =
   | "awaits-holder" // another member may have the newer pair
   | "needs-login"
   | "login-may-help" // the refresh token isn't provably dead, but the text advises a login
+  | "of-tool" // the login belongs to another tool
   | "may-relent" // the server may accept the same request the next time
   | "retry-may-help" // the user can remove the cause, and quorate doesn't notice that at once
 
@@ -65,8 +66,18 @@ const TRAITS: Readonly<Partial<Record<Reason, readonly Trait[]>>> = {
   provider_replaced: ["needs-login"],
   stuck: ["awaits-holder"],
   wrong_identity: ["login-may-help"],
+  no_credentials: ["of-tool"],
+  tool_away: ["of-tool"],
+  tool_token_elsewhere: ["of-tool"],
+  tool_unreadable: ["of-tool"],
 }
 
 export function hasTrait(reason: Reason | null, trait: Trait): boolean {
   return reason !== null && TRAITS[reason]?.includes(trait) === true
+}
+
+/** True if the usual action for this reason tells the user to log in. */
+export function actionIsLogin(reason: Reason | null): boolean {
+  if (reason === "stuck" || reason === "login_awaited" || reason === "no_credentials") return true
+  return hasTrait(reason, "needs-login") || hasTrait(reason, "login-may-help")
 }

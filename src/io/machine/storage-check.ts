@@ -8,7 +8,10 @@
 import { usageError } from "../../core/base/errors.ts"
 
 const VARIABLE = "QUORATE_STORAGE_CHECK"
-/** git passes a helper's stderr on, which is how the check learns of the attempt. */
+/**
+ * git passes only a helper's stderr on, which is how the check learns of the attempt. The helper
+ * may be of another release, so this marker never changes.
+ */
 export const OWN_LOGIN_REFUSED = "no token for this login's own storage witness"
 
 /** @param profile the real path. */

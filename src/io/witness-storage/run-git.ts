@@ -43,8 +43,10 @@ const LAST_LINES = 2
 
 const GIT_TIMEOUT = "git didn't finish in time"
 
-export function isGitTimeout(error: unknown): error is StorageError {
-  return error instanceof StorageError && error.message.startsWith(GIT_TIMEOUT)
+export class GitTimeout extends StorageError {
+  constructor(detail: string = GIT_TIMEOUT) {
+    super("unreachable", detail)
+  }
 }
 
 /**
@@ -82,7 +84,7 @@ export function runGit(
   // In a session of its own, ssh has no terminal on which it could ask for a passphrase.
   const detached = process.platform !== "win32"
   return new Promise((resolve, reject) => {
-    if (signal.aborted) return reject(new StorageError("unreachable", GIT_TIMEOUT))
+    if (signal.aborted) return reject(new GitTimeout())
     // git may start a process that stays, such as the daemon of its credential cache.
     const stdio = withoutInheritedDescriptors(["pipe", "pipe", "pipe"])
     const child = spawn("git", args, { cwd: repository, detached, env, stdio, windowsHide: true })
@@ -103,9 +105,7 @@ export function runGit(
         .filter((line) => !isNoise(line))
         .slice(-LAST_LINES)
       const words = storageWords(lines, secrets)
-      reject(
-        new StorageError("unreachable", words === "" ? GIT_TIMEOUT : `${GIT_TIMEOUT}: ${words}`),
-      )
+      reject(new GitTimeout(words === "" ? GIT_TIMEOUT : `${GIT_TIMEOUT}: ${words}`))
     }
     child.on("error", (error) =>
       reject(

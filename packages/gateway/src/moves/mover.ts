@@ -375,6 +375,7 @@ function loginRefused(file: string, cause: unknown): QuorateError {
   return new QuorateError("LOGIN_REQUIRED", "login", message, {
     cause,
     hint: "the file is as it was. Log in with the program again, then repeat this command",
+    problem: "import_rejected",
   })
 }
 

@@ -10,7 +10,7 @@ import {
   type ClientAuth,
   type TokenEndpointResponse,
 } from "oauth4webapi"
-import { refusedError, usageError } from "../../../core/base/errors.ts"
+import { QuorateError, refusedError } from "../../../core/base/errors.ts"
 import { quoteUrl } from "../../../core/base/shown-url.ts"
 import { privateKeyJwt } from "../client-assertion.ts"
 import { expectedIdTokenIssuer, issuerInIdToken, looksLikeEntra } from "../issuer.ts"
@@ -91,7 +91,8 @@ export async function resolveLoginServer(
   const endpoints = tokenEndpoint === null ? own : { ...own, token: tokenEndpoint }
   const issuer = settings.issuer ?? tokenEndpoint ?? ""
   if (settings.issuer === null && own.authorization === undefined && own.device === undefined) {
-    throw usageError("USAGE", "the profile has a token endpoint but no issuer", OWN_LOGIN_HINT)
+    const message = "the profile has a token endpoint but no issuer"
+    throw new QuorateError("USAGE", "usage", message, { hint: OWN_LOGIN_HINT, problem: NO_PAGE })
   }
   const found =
     settings.issuer === null ? null : await discoverForLogin(issuer, { endpoints, format })
@@ -153,6 +154,7 @@ const OTHER_FLOW = {
   device_authorization_endpoint: "browser",
   pushed_authorization_request_endpoint: "device",
 } as const
+const NO_PAGE = "no_login_page"
 const OWN_LOGIN_HINT = "get a token response with your own login, then call `login(tokens)`"
 
 /**
@@ -167,7 +169,8 @@ export function safeEndpoint(server: AuthorizationServer, field: keyof typeof OT
   const other = flowHint(server, OTHER_FLOW[field])
   if (typeof url !== "string") {
     const hint = other === null ? OWN_LOGIN_HINT : `${other} Or ${OWN_LOGIN_HINT}.`
-    throw refusedError("LOGIN_FAILED", `the server has no ${name}`, hint)
+    const options = { hint, problem: NO_PAGE }
+    throw new QuorateError("LOGIN_FAILED", "refused", `the server has no ${name}`, options)
   }
   const message = `the server names an insecure ${name}, ${quoteUrl(url)}`
   throw refusedError("LOGIN_FAILED", message, sentences(INSECURE_METADATA_HINT, other))

@@ -3,7 +3,7 @@
  * and a code for another device. Throws if the user would see neither.
  */
 
-import { QuorateError, usageError } from "../../../core/base/errors.ts"
+import { QuorateError } from "../../../core/base/errors.ts"
 import { loginPageParameters } from "../../../core/oauth/targets.ts"
 import { browserLogin } from "../../../io/oauth/login/browser.ts"
 import { type DeviceCode, deviceLogin } from "../../../io/oauth/login/device.ts"
@@ -22,11 +22,10 @@ export function chooseLoginFlow(server: LoginServer, options: LoginOptions): "br
   if (way !== null) return way
   if (server.server.device_authorization_endpoint !== undefined) throw noBrowser(NO_DISPLAY)
   const message = `${NO_DISPLAY}, and the server offers no device login`
-  throw usageError(
-    "NO_BROWSER",
-    message,
-    'open the page yourself with `way: "browser"`, or log in on another machine, then call `login(tokens)` here',
-  )
+  throw new QuorateError("NO_BROWSER", "usage", message, {
+    hint: 'open the page yourself with `way: "browser"`, or log in on another machine, then call `login(tokens)` here',
+    problem: "no_login_page",
+  })
 }
 
 const NO_DISPLAY = "there is no display for a browser"

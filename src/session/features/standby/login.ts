@@ -5,7 +5,7 @@
 
 import {
   loginError,
-  type QuorateError,
+  QuorateError,
   refusedError,
   storeError,
   usageError,
@@ -323,7 +323,10 @@ export class StandbyLogin {
     if (own?.hasHeld(tokens) !== true) return false
     if (!own.isRejected) return true
     const message = "the standby login that came from these tokens is no longer valid"
-    throw loginError("LOGIN_REQUIRED", message, "pass the tokens of a new authorization")
+    throw new QuorateError("LOGIN_REQUIRED", "login", message, {
+      hint: "pass the tokens of a new authorization",
+      problem: "import_rejected",
+    })
   }
 
   /** @throws QuorateError `USAGE` if a shared login would get the standby login's grant. */

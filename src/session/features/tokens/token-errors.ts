@@ -12,10 +12,16 @@ import {
 } from "../../../core/base/errors.ts"
 import { nameOfTarget, type TokenTarget } from "../../../core/oauth/targets.ts"
 import { isResponse, needsUser, parseCause } from "../../../core/refresh/causes.ts"
-import { advise, advisesStandbyLogin, quorumProblemOf } from "../../../core/status/advice.ts"
+import {
+  advise,
+  advisesStandbyLogin,
+  asksForLogin,
+  quorumProblemOf,
+} from "../../../core/status/advice.ts"
 import type { Advice } from "../../../core/status/advice-types.ts"
-import { describeStage, reasonOf } from "../../../core/status/describe.ts"
+import { describeStage, reasonOf, type StageDescription } from "../../../core/status/describe.ts"
 import { type Reason, stageTexts } from "../../../core/status/texts.ts"
+import { actionIsLogin } from "../../../core/status/traits.ts"
 import { permanentFailureOf } from "../../../core/status/fail-fast.ts"
 import type { CurrentToken } from "../../../core/ports/current-token.ts"
 import type { AttemptEvent, ClusterStatus } from "../../contracts/types.ts"
@@ -77,22 +83,12 @@ export function witnessHasNoTokens(): QuorateError {
   return refusedError("DECLINED", message, "get the token on another device")
 }
 
-/** The reasons of a login that belongs to another tool. */
-const TOOL_REASONS: ReadonlySet<Reason> = new Set([
-  "no_credentials",
-  "tool_away",
-  "tool_token_elsewhere",
-  "tool_unreadable",
-])
-
 export function loginRequired(status: ClusterStatus): QuorateError {
   const { cause } = status
   if (cause === "removed") return deviceRemovedError()
   const { action, title } = describeStage(status)
-  // The hint is to call `login()`, with two exceptions: opening another device may save the login,
-  // or the login belongs to another tool and the user has to log in there.
-  const isOfTool = cause !== null && TOOL_REASONS.has(reasonOf(status.stage, cause))
-  const elsewhere = cause === "stuck" ? title : isOfTool ? action : null
+  const facts = { code: "LOGIN_REQUIRED", kind: "login", statusCause: cause ?? undefined }
+  const elsewhere = asksForLogin(facts) ? null : cause === "stuck" ? title : action
   const hint = elsewhere ?? "call `login()`"
   const mayTakeOver = status.takeoverAdvised === true
   return new QuorateError("LOGIN_REQUIRED", "login", `a login is needed (${cause ?? "unknown"})`, {
@@ -137,8 +133,6 @@ const VOTE_HINT =
   "To give this device a vote, call `setWitnessStorage(url, { vote: true })` while another device is on."
 const RECOVER_HINT = "If the storage is permanently lost, call `recover()`."
 const STANDBY_HINT = "To continue on this device alone, call `login({ standby: true })`."
-/** Hints are in English. A warning names the login only as what a takeover may cost. */
-const OFFERS_LOGIN = /(?<!you have to )\blog in\b/i
 const LOGIN_HINT = "If this lasts, log in again: call `login()`."
 
 /** The error of a login that the cluster couldn't store. */
@@ -173,11 +167,18 @@ function takeoverHint(action: string | null): string {
 }
 
 /** Offers the login that the status advises, unless the banner's action already does. */
-function loginHint({ steps }: Advice, action: string | null): string | null {
-  const step = steps.find((one) => one.type === "log-in")
-  if (step === undefined || OFFERS_LOGIN.test(action ?? "")) return null
+function loginHint(advice: Advice, banner: StageDescription): string | null {
+  const step = advice.steps.find((one) => one.type === "log-in")
+  if (step === undefined || offersLogin(advice, banner)) return null
   if (step.devices.length === 0) return LOGIN_HINT
   return `If this lasts, log in again on ${step.devices.map((name) => quote(name)).join(" or ")}.`
+}
+
+function offersLogin(advice: Advice, { action, button }: StageDescription): boolean {
+  const first = advice.steps[0]?.type
+  if (button === "standby-login") return true
+  if (advice.storageProblem !== null || action === stageTexts().takeover) return false
+  return first === "take-over-unused" || (first !== "open-holder" && actionIsLogin(advice.reason))
 }
 
 /** The cause of an in-doubt refresh usually isn't the server's response. */
@@ -193,7 +194,8 @@ export function timedOut(status: ClusterStatus): QuorateError {
   const because = cause === null ? now : `${now}, ${cause}`
   const message = `no valid token was available in time (${because})${lastResponseText(status)}`
   const waiting = { ...status, stage: "connecting", waitLength: undefined } as const
-  const { action, detail } = describeStage({ ...waiting, standby: undefined })
+  const banner = describeStage({ ...waiting, standby: undefined })
+  const { action, detail } = banner
   const advice = advise(waiting)
   const leftMs = (status.nextAttemptAt ?? 0) - Date.now()
   // That time is about the other devices. The storage has pauses of its own.
@@ -203,7 +205,7 @@ export function timedOut(status: ClusterStatus): QuorateError {
       : `The next attempt begins in ${Math.ceil(leftMs / 1_000)} s.`
   // If the login is about to stop, no later attempt brings a token either.
   const login =
-    action === null && status.stopsAt !== undefined ? "Call `login()`." : loginHint(advice, action)
+    action === null && status.stopsAt !== undefined ? "Call `login()`." : loginHint(advice, banner)
   const mayTakeOver = advice.steps.some(({ type }) => type === "take-over-unused")
   const advised = status.takeoverAdvised === true ? takeoverHint(action) : null
   const takeover = mayTakeOver ? TAKEOVER_HINT : null
@@ -263,10 +265,11 @@ export function failFastError(
   const failure = permanentFailureOf(cause)
   if (cause === null || failure === null) return timedOut(status)
   if (needsUser(cause)) return loginRequired({ ...status, cause })
-  const { action, detail } = describeStage(withCause(status, cause))
+  const banner = describeStage(withCause(status, cause))
+  const { action, detail } = banner
   const message = detail ?? "the server rejected the client"
   const retry = failure === "fault" ? null : '`getToken({ mode: "force" })` tries again.'
-  const hint = [action, retry, loginHint(advise(withCause(status, cause)), action)]
+  const hint = [action, retry, loginHint(advise(withCause(status, cause)), banner)]
     .filter(Boolean)
     .join(" ")
   const options = { hint: hint || undefined, problem: doubtProblemOf(status), statusCause: cause }

@@ -6,7 +6,7 @@
 
 import { isDeepStrictEqual } from "node:util"
 
-import { type QuorateError, usageError, storeError, loginError } from "../../../core/base/errors.ts"
+import { QuorateError, usageError, storeError } from "../../../core/base/errors.ts"
 import { keyLocationText } from "../../../core/base/key-location.ts"
 import type { Endpoints } from "../../../core/oauth/servers/known-server.ts"
 import type { ProviderSettings, ClientIdentity } from "../../../core/oauth/types.ts"
@@ -133,11 +133,10 @@ export function hasRecord({ stateDb }: ProfileDirectory): boolean {
 
 /** @throws QuorateError `NOT_INITIALIZED`. */
 export function notInitialized(path: string): QuorateError {
-  return loginError(
-    "NOT_INITIALIZED",
-    `there is no login here yet (${path})`,
-    "call `openSession({ profile, provider })` first",
-  )
+  return new QuorateError("NOT_INITIALIZED", "login", `there is no login here yet (${path})`, {
+    hint: "call `openSession({ profile, provider })` first",
+    problem: "no_profile",
+  })
 }
 
 /** Returns null if the profile was never set up. @throws QuorateError `KEY_UNUSABLE`. */
