@@ -21,9 +21,9 @@ import {
 import { publicKeyFromMemberId } from "../core/refresh/state/member-id.ts"
 import type { AuditLogLine, AuditPosition, ClusterState, MemberId } from "../core/refresh/types.ts"
 import { nodeCrypto } from "../io/crypto/node-crypto.ts"
-import type { ProfileDirectory } from "../io/machine/profile.ts"
+import { openProfileDirectory } from "../io/machine/profile.ts"
 import { auditLineBytesToSign, readEntry } from "../member/state/signed-entries.ts"
-import type { AtRestCipher, Crypto } from "../core/ports/crypto.ts"
+import type { Crypto } from "../core/ports/crypto.ts"
 import { sqliteView } from "../io/storage/sqlite.ts"
 import { encodeEntry } from "../io/wire/entries.ts"
 import { decodeProposal } from "../io/wire/proposal-name.ts"
@@ -32,7 +32,7 @@ import { readAuditLine } from "../io/wire/signed.ts"
 import { readFirstLog } from "../session/profile/setup/first-log.ts"
 import { stateOf } from "../session/profile/state/inspect.ts"
 import { savedProfile } from "../session/profile/setup/profile.ts"
-import { notInitialized } from "../session/profile/setup/settings.ts"
+import { notInitialized, openKey } from "../session/profile/setup/settings.ts"
 
 export interface AuditLine extends EntrySummary, EntryOrigin {
   /**
@@ -61,7 +61,9 @@ export interface Audit {
 /**
  * @throws QuorateError `NOT_INITIALIZED`, `KEY_UNUSABLE`; kind `store` if the store can't be read.
  */
-export function auditProfile(directory: ProfileDirectory, atRest: AtRestCipher): Audit {
+export async function auditProfile(path: string): Promise<Audit> {
+  const directory = openProfileDirectory(path)
+  const atRest = await openKey(directory)
   const view = sqliteView(directory.stateDb)
   const profile = savedProfile(directory, atRest)
   if (profile === null) throw notInitialized(directory.path)

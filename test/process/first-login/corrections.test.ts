@@ -9,7 +9,7 @@ import { join } from "node:path"
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { readProfileSettings } from "../../../packages/cli/src/terminal/reach.ts"
+import { readSettings } from "../../../src/admin/settings.ts"
 import { open } from "../../session/profiles.ts"
 import { CLIENT_ID, registeredServer, SECRET } from "./registered-server.ts"
 import { browser, Computer } from "./user.ts"
@@ -19,7 +19,7 @@ const CONFIDENTIAL = {
 } as const
 
 const client = (issuer: string, id = CLIENT_ID) => ["--issuer", issuer, "--client-id", id]
-const saved = async ({ profile }: Computer) => (await readProfileSettings(profile))?.provider
+const saved = async ({ profile }: Computer) => (await readSettings(profile))?.provider
 
 describe.runIf(process.platform === "linux")("before the first login", () => {
   test("one option of `up` keeps the other saved values", async () => {

@@ -44,7 +44,7 @@ test("a corrected provider keeps the device, and nothing of the old provider", a
 
   expect(session.status().members).toMatchObject([{ id: before?.id, name: "desk" }])
   expect(as.tokenRequests().map((form) => form.get("client_id"))).toEqual(["app"])
-  const record = await readSettings(openProfileDirectory(profile))
+  const record = await readSettings(profile)
   expect(record).toMatchObject(cluster)
   expect(JSON.stringify([record, as.asked])).not.toMatch(/old|"ap"/)
 })

@@ -12,8 +12,8 @@ import { type FileLogin, Mover, readProgramFile } from "#gateway/adoption"
 import { hasMoves } from "#gateway/programs"
 import { resolveUserPath, openProfileDirectory } from "#internal/io/machine/profile"
 import { discover } from "#internal/io/oauth/metadata"
-import { inspectProfile } from "#plugin/inspect"
-import { hasRecord, openKey } from "#admin/settings"
+import { readFacts } from "#admin/inspect"
+import { hasRecord } from "#admin/settings"
 import type { Session } from "#api/types"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
@@ -115,8 +115,7 @@ export interface ProfileServer {
 
 /** Returns null if no server is set for this profile. */
 export async function serverOfProfile({ profile }: Context): Promise<ProfileServer | null> {
-  const directory = openProfileDirectory(profile)
-  const { format, provider } = inspectProfile(directory, await openKey(directory))
+  const { format, provider } = await readFacts(profile)
   if (provider === null) return null
   const { issuer, tokenEndpoint } = provider
   if (tokenEndpoint !== null || issuer === null) return { provider, tokenEndpoint }

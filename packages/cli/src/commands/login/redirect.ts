@@ -4,11 +4,11 @@
  * accept any port.
  */
 
+import { readSettings } from "#admin/settings"
 import { errorCodeOrNull, isQuorateError, withErrorMessage } from "#base/errors"
 import { findServer } from "#oauth/servers/find"
 import { redirectUriHint } from "#internal/io/oauth/login/hints"
 import type { Context } from "../../context.ts"
-import { readProfileSettings } from "../../terminal/reach.ts"
 
 const PORT = 8400
 
@@ -67,6 +67,6 @@ export function withAnyPort(redirectUri: string): string {
  */
 export async function readProfileIssuer({ profile, store }: Context): Promise<string | null> {
   if (store !== undefined) return null
-  const record = await readProfileSettings(profile)
+  const record = await readSettings(profile)
   return (record?.applications?.at(-1) ?? record?.provider)?.settings.issuer ?? null
 }

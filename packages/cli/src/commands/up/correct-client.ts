@@ -8,13 +8,12 @@ import { errorCodeOrNull } from "#base/errors"
 import { formatReplayPolicy } from "#oauth/policy"
 import { isSameClient } from "#oauth/provider"
 import { openProfileDirectory } from "#internal/io/machine/profile"
-import { inspectProfile } from "#internal/session/profile/state/inspect"
-import { openKey, type ProfileRecord } from "#admin/settings"
+import { readFacts } from "#admin/inspect"
+import { type ProfileRecord, readSettings } from "#admin/settings"
 import { isUntouched } from "#admin/unused-profile"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { readSecret } from "../../input.ts"
-import { readProfileSettings } from "../../terminal/reach.ts"
 import { withSession } from "../../with-session.ts"
 import { type InitOptions, SETTINGS_SHARED, setUpClient } from "../login/init.ts"
 
@@ -32,7 +31,7 @@ export function namesClient({ clientId, clientSecretFile, issuer, scope }: InitO
  */
 export async function correctableProvider(profile: string): Promise<SavedProvider | null> {
   if (!isUntouched(openProfileDirectory(profile))) return null
-  const { applications = [], provider = null } = (await readProfileSettings(profile)) ?? {}
+  const { applications = [], provider = null } = (await readSettings(profile)) ?? {}
   return applications.length === 0 ? provider : null
 }
 
@@ -133,15 +132,14 @@ function optionsOfServer(saved: SavedProvider): InitOptions {
 /** As with `init`, all devices get the new secret, and a public client stays one. */
 async function replaceSecret(context: Context, file: string): Promise<void> {
   const { output, profile } = context
-  const directory = openProfileDirectory(profile)
-  const { provider } = inspectProfile(directory, await openKey(directory))
+  const { provider } = await readFacts(profile)
   if (provider === null || provider.clientAuthentication === "none") {
     return output.note(
       "--client-secret-file isn't used, because this device knows of no secret that it could replace. To start again with another client: quorate reset",
     )
   }
   const clientSecret = readSecret(SECRET_OPTION, file, provider.clientId)
-  if (clientSecret === (await readProfileSettings(profile))?.provider?.clientSecret) return
+  if (clientSecret === (await readSettings(profile))?.provider?.clientSecret) return
   await withSession(context, (session) => session.setProvider({ clientSecret }))
   output.note(SETTINGS_SHARED)
 }

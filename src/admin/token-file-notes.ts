@@ -8,8 +8,8 @@ import { createHash } from "node:crypto"
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
-import { tryOrNull } from "#base/errors"
-import { writeDurably } from "#files/change-file"
+import { tryOrNull } from "../core/base/errors.ts"
+import { writeDurably } from "../io/files/change-file.ts"
 
 /** The folder in a profile that names the files which were written. */
 export const TOKEN_FILE_NOTES_FOLDER = "written-tokens"
