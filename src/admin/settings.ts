@@ -1,11 +1,10 @@
-/** Reads the settings of a profile, without opening a session. Its key stays in `src/admin`. */
+/** Reads the settings of a profile, without opening a session. */
 
 import { openProfileDirectory } from "../io/machine/profile.ts"
 import { sqliteView } from "../io/storage/sqlite.ts"
 import { blobText } from "../session/profile/setup/blob-text.ts"
 import { openKey, type ProfileRecord, readRecord } from "../session/profile/setup/settings.ts"
 
-export { keyLocation } from "../io/machine/keys/profile-key.ts"
 export { hasRecord, notInitialized } from "../session/profile/setup/settings.ts"
 export type { ProfileRecord } from "../session/profile/setup/settings.ts"
 

@@ -10,12 +10,8 @@ import { Command, CommanderError, Option } from "commander"
 
 import { hasHiddenPart, withUrlAdvice } from "#base/shown-url"
 import { remoteLogins } from "#mcp/folders"
-import {
-  defaultProfileDirectory,
-  loginDirectory,
-  resolveUserPath,
-} from "#internal/io/machine/profile"
-import { expandProfilePath } from "#internal/io/machine/profile-path"
+import { defaultProfileDirectory, loginDirectory, resolveUserPath } from "#profile"
+import { expandProfilePath } from "#profile/path"
 import { packageVersion } from "#internal/io/package/version"
 import type { Context } from "./context.ts"
 import { cliUsageError } from "./failure.ts"

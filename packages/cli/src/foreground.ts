@@ -6,7 +6,7 @@
 import { sanitizeLine, storeError } from "#base/errors"
 import { outdatedError } from "#internal/core/refresh/state/levels"
 import type { ClusterStatus, Session, SessionEvent } from "#api/types"
-import { type JsonObject, statusJson, unixSeconds } from "#internal/session/features/status/json"
+import { type JsonObject, statusJson, unixSeconds } from "#status/json"
 import { loginExpiresSoon } from "#internal/core/status/status"
 import { waitForAbort, type Context } from "./context.ts"
 import { Interrupted } from "./exit.ts"

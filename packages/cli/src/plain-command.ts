@@ -4,12 +4,8 @@
  * these commands. Everything else, and every mistake, is left to the parser in `command-line.ts`.
  */
 
-import {
-  defaultProfileDirectory,
-  loginDirectory,
-  resolveUserPath,
-} from "#internal/io/machine/profile"
-import { expandProfilePath } from "#internal/io/machine/profile-path"
+import { defaultProfileDirectory, loginDirectory, resolveUserPath } from "#profile"
+import { expandProfilePath } from "#profile/path"
 import type { CredentialOptions } from "./commands/basic/credential.ts"
 import type { TokenOptions } from "./commands/basic/token.ts"
 

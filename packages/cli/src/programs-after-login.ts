@@ -18,7 +18,7 @@ import {
 } from "#gateway/programs"
 import { userLogins } from "#gateway/clients"
 import { writeDurably } from "#files/change-file"
-import { openProfileDirectory } from "#internal/io/machine/profile"
+import { openProfileDirectory } from "#profile"
 import { onDisk } from "#plugin/inspect"
 import type { Session } from "#api/types"
 import type { Context } from "./context.ts"

@@ -4,11 +4,11 @@
  */
 
 import { QuorateError } from "#base/errors"
-import { systemClock } from "#internal/io/machine/clock"
-import { openLog } from "#internal/io/machine/log"
+import { systemClock } from "#system/clock"
+import { openLog } from "#system/log"
 import { accountName, parseFleetOptions } from "./wire/options.ts"
 import { parseLogOption } from "#internal/session/contracts/check-options"
-import { keepAliveDuring } from "#internal/io/machine/keep-alive"
+import { keepAliveDuring } from "#system/keep-alive"
 import type { GetTokenOptions, Session, Token } from "#api/types"
 import { type Fleet, openFleet } from "./fleet.ts"
 import { sessionOf } from "./open.ts"

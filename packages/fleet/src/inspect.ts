@@ -5,7 +5,7 @@ import { throwWriteError } from "./stores/errors.ts"
 import { findingsOf, type Verdict } from "./stores/finding.ts"
 import type { FleetStore, StoreFinding } from "./stores/fleet-store.ts"
 import { parseFleetOptions } from "./wire/options.ts"
-import { keepAliveDuring } from "#internal/io/machine/keep-alive"
+import { keepAliveDuring } from "#system/keep-alive"
 import { fleetStoreOf } from "./fleet.ts"
 import type { FleetSessionOptions } from "./types.ts"
 

@@ -6,12 +6,8 @@ import { tmpdir } from "node:os"
 import { dirname, join, sep } from "node:path"
 
 import { storeError } from "#base/errors"
-import {
-  defaultProfileDirectory,
-  missingDirectories,
-  openProfileDirectory,
-} from "#internal/io/machine/profile"
-import { hostName, userName } from "#internal/io/machine/system-names"
+import { defaultProfileDirectory, missingDirectories, openProfileDirectory } from "#profile"
+import { hostName, userName } from "#system/names"
 import { messageOf } from "./stores/errors.ts"
 import type { FleetSettings } from "./wire/options.ts"
 

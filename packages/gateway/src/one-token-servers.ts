@@ -5,7 +5,7 @@
 
 import { withTimeoutOrNull } from "#base/wait"
 import { serverOfSettings } from "#oauth/servers/find"
-import { systemClock } from "#internal/io/machine/clock"
+import { systemClock } from "#system/clock"
 import { discover } from "#internal/io/oauth/metadata"
 import type { LoginFacts } from "#plugin/handover"
 

@@ -9,9 +9,9 @@
 
 import { isQuorateError } from "#base/errors"
 import { keyOfTarget } from "#oauth/targets"
-import { asksForLogin } from "#internal/core/status/advice"
+import { asksForLogin } from "#status/advice"
 import { isDpopBound } from "#http/authorization"
-import { raceWithAbort } from "#internal/io/machine/keep-alive"
+import { raceWithAbort } from "#system/keep-alive"
 import type { JsonObject } from "#oauth/json"
 import { loginFactsOf } from "#plugin/handover"
 import type { Permit } from "./access.ts"

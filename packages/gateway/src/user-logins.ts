@@ -11,11 +11,7 @@ import { basename, dirname, isAbsolute, join } from "node:path"
 import { tryOrNull } from "#base/errors"
 import { shellWord } from "#base/typed"
 import { writeDurably } from "#files/change-file"
-import {
-  defaultProfileDirectory,
-  loginsDirectory,
-  profileDirectory,
-} from "#internal/io/machine/profile"
+import { defaultProfileDirectory, loginsDirectory, profileDirectory } from "#profile"
 
 /**
  * The folder with the records about this user's gateway: `$XDG_STATE_HOME/quorate-gateway`, or its

@@ -6,7 +6,7 @@
 
 import { isQuorateError } from "#base/errors"
 import type { KeyLocation } from "#base/key-location"
-import { machineLock } from "#internal/io/machine/lock"
+import { machineLock } from "#system/lock"
 import { type KeepAccessToken, loginOrKeepAccessToken } from "#plugin/handover"
 import { describeStage, type StageDescription } from "#api/describe"
 import { describeError } from "#api/describe-error"

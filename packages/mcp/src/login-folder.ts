@@ -14,7 +14,7 @@ import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import type { ClientAuthentication } from "#oauth/types"
 import { fileVersion } from "#files/file-version"
 import { replaceFile } from "#files/name-draft"
-import { defaultProfileDirectory } from "#internal/io/machine/profile"
+import { defaultProfileDirectory } from "#profile"
 import type { RedirectChoice } from "./redirect-ports.ts"
 
 /** A client that the user registered. */

@@ -5,8 +5,8 @@
  */
 
 import { isRegistered, registerClient } from "./registration.ts"
-import { canShowBrowser } from "#internal/io/machine/browser"
-import { hostName } from "#internal/io/machine/system-names"
+import { canShowBrowser } from "#system/browser"
+import { hostName } from "#system/names"
 import type { FoundLogin } from "./find-login.ts"
 import type { RemoteLoginOptions } from "./log-in.ts"
 import type { OwnClient, LoginFolder } from "./login-folder.ts"

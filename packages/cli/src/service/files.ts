@@ -11,7 +11,7 @@ import { isAbsolute, join } from "node:path"
 
 import { LAUNCH_AGENT_PREFIX } from "../exit.ts"
 import { tryOrNull } from "#base/errors"
-import { userName } from "#internal/io/machine/system-names"
+import { userName } from "#system/names"
 import { ownSid, systemTool } from "#internal/io/machine/windows/access"
 
 export interface Service {

@@ -8,7 +8,7 @@ import { realpathSync } from "node:fs"
 import { basename, delimiter, isAbsolute, join } from "node:path"
 
 import { tryOrNull } from "#base/errors"
-import { ownCommand } from "#internal/io/machine/child-program"
+import { ownCommand } from "#system/child-program"
 
 /** The beginning of a path up to its last folder that is named after a version or revision. */
 const VERSION_FOLDER = /^(?:.*[\\/][^\\/]*\d+\.\d+\.\d+[^\\/]*|\/snap\/[^/]+\/\d+)(?=[\\/])/

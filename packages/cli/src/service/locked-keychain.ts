@@ -7,7 +7,7 @@ import { watch } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 
 import { tryOrNull } from "#base/errors"
-import { hasDisplay } from "#internal/io/machine/browser"
+import { hasDisplay } from "#system/browser"
 import type { Context } from "../context.ts"
 import { serviceState } from "./system.ts"
 

@@ -8,7 +8,7 @@ import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { removeDraft } from "#files/name-draft"
-import { machineLock, waitUntilLockIsFree } from "#internal/io/machine/lock"
+import { machineLock, waitUntilLockIsFree } from "#system/lock"
 import { watchOrPoll } from "./watch-or-poll.ts"
 
 /** The process that `quorate up` starts itself, or the one that a Windows task starts. */

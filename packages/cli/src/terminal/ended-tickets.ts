@@ -1,8 +1,8 @@
 /** A command that restarts the member ends the tickets that `invite` has left with it. */
 
 import { cliPrefixForProfile } from "#gateway/clients"
-import { openTickets } from "#internal/io/machine/open-tickets"
-import { profileDirectory } from "#internal/io/machine/profile"
+import { openTickets } from "#profile/tickets"
+import { profileDirectory } from "#profile"
 import type { Context } from "../context.ts"
 
 /** Runs `work`, and then says so if a ticket has ended before its expiry. */

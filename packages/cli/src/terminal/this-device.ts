@@ -1,7 +1,7 @@
 /** What texts call this device, such as "this laptop". */
 
 import { readSystemFile } from "#internal/io/machine/system-files"
-import { hostName } from "#internal/io/machine/system-names"
+import { hostName } from "#system/names"
 
 /** Portable, laptop, notebook, sub-notebook, convertible, detachable (SMBIOS §7.4.1). */
 const LAPTOPS: ReadonlySet<string> = new Set(["8", "9", "10", "14", "31", "32"])

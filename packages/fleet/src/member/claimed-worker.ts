@@ -7,7 +7,7 @@
  * slot holds requests of other logins too.
  */
 
-import { tryOrNull } from "#internal/core/base/errors"
+import { tryOrNull } from "#base/errors"
 import type { Exchange } from "#oauth/types"
 import {
   NO_LOCK,

@@ -6,7 +6,7 @@
 
 import { readFileSync } from "node:fs"
 
-import { isQuorateExecutable } from "#internal/io/machine/child-program"
+import { isQuorateExecutable } from "#system/child-program"
 
 interface PageFile {
   readonly body: string

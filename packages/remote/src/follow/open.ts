@@ -6,8 +6,8 @@
 import { isAbsolute } from "node:path"
 
 import { parseJson, resolveJsonPointer } from "#oauth/json"
-import { systemClock } from "#internal/io/machine/clock"
-import { openLog } from "#internal/io/machine/log"
+import { systemClock } from "#system/clock"
+import { openLog } from "#system/log"
 import { readFollowedFile, watchFollowedFile } from "#files/followed-file"
 import { OtherToolCoordinator, type ToolToken } from "./coordinator.ts"
 import { containsAccessToken, readBorrowedToken } from "./token.ts"

@@ -4,8 +4,8 @@
  * the network, and needs no files.
  */
 
-import { systemClock } from "#internal/io/machine/clock"
-import { openLog } from "#internal/io/machine/log"
+import { systemClock } from "#system/clock"
+import { openLog } from "#system/log"
 import { gatewayAddressProblem, type GatewayAddress } from "./connection.ts"
 import { GatewayCoordinator } from "./coordinator.ts"
 import {
@@ -14,7 +14,7 @@ import {
   parseOriginsOption,
   wrongOptions,
 } from "#internal/session/contracts/check-options"
-import { keepAliveDuring } from "#internal/io/machine/keep-alive"
+import { keepAliveDuring } from "#system/keep-alive"
 import { logEvents } from "#internal/session/features/status/log-events"
 import { ClusterSession } from "#internal/session/assembly/session"
 import type { Session } from "#api/types"

@@ -6,7 +6,7 @@
 import { statSync } from "node:fs"
 
 import { isQuorateError, withErrorMessage } from "#base/errors"
-import { isQuorateExecutable, PROGRAM_OPTION } from "#internal/io/machine/child-program"
+import { isQuorateExecutable, PROGRAM_OPTION } from "#system/child-program"
 import { readFileTokens, refreshFile, type TokenFields } from "#refresh-once/cli"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"

@@ -32,7 +32,7 @@ import {
   UserClients,
 } from "#gateway"
 import { type FleetSessionOptions, readFleetKeys } from "#fleet"
-import { openProfileDirectory, profileDirectory } from "#internal/io/machine/profile"
+import { openProfileDirectory, profileDirectory } from "#profile"
 import { openAccounts } from "#api/open"
 import { openSession } from "#api/open"
 import type { Session } from "#api/types"

@@ -4,7 +4,7 @@
  */
 
 import { isQuorateError, tryOrNull, withErrorMessage } from "#base/errors"
-import { openProfileDirectory } from "#internal/io/machine/profile"
+import { openProfileDirectory } from "#profile"
 import { isUntouched } from "#admin/unused-profile"
 import type { Context } from "../../context.ts"
 

@@ -5,7 +5,7 @@
 
 import { programsCheck, programStates } from "../../adopted-programs.ts"
 import type { Context } from "../../context.ts"
-import { raceWithAbort } from "#internal/io/machine/keep-alive"
+import { raceWithAbort } from "#system/keep-alive"
 import { type Check, printChecks } from "../../doctor/check.ts"
 import { checkDisk } from "../../doctor/disk.ts"
 import { checkPrimary, checkService } from "../../doctor/primary.ts"
