@@ -239,6 +239,40 @@ describe("an eager device that has read entries which it lacks", () => {
     await home.runFor(CONFIRM_OPTIONAL_MS)
     expect(counts.posts).toBe(posts + 1)
   })
+
+  test("waits for the election in which the storage hands over to a device", async () => {
+    const home = await Scenario.withDevices({
+      fallback: "eager",
+      hasStorageWitness: true,
+      invited: ["full", "full"],
+      prepare: ({ storage }) => void (storage!.wantsVote = ({ at }) => at === 2),
+    })
+    const apart = new Apart(home)
+    const { desk, laptop, storage } = apart
+    const third = home.devices[2]!
+    await apart.meet()
+    apart.off(laptop)
+    apart.off(third)
+    await home.runFor(MINUTE_MS)
+    home.world.setRoute({ requestLost: 1 })
+    desk.application.session.getToken({ mode: "force" }).catch(() => {})
+    await home.runFor(15_000)
+    apart.off(desk)
+    home.world.setRoute({ requestLost: 0 })
+    await home.runFor(2 * HOUR_MS)
+    const { posts } = home.world.server.counts
+    storage.writeMs = 4_000
+
+    await apart.on(laptop)
+    laptop.application.session.getToken({ timeoutMs: 2 * MINUTE_MS }).catch(() => {})
+    // Other devices can't reach the witness, so it stops leading when one connects.
+    await home.runFor(8_000)
+    await apart.on(third)
+    await home.runFor(2 * MINUTE_MS)
+
+    expect(home.world.server.counts.posts).toBe(posts)
+    expect(laptop.status()).toMatchObject({ cause: "holder_away", holder: desk.member.id })
+  })
 })
 
 test.each([
