@@ -13,6 +13,8 @@ export async function messageBus(environment: NodeJS.ProcessEnv = {}): Promise<s
     env: { ...process.env, ...environment },
     stdio: ["pipe", "pipe", "ignore"],
   })
+  // This rejects if the program isn't installed.
+  await once(bus, "spawn")
   onTestFinished(async () => {
     const exit = once(bus, "exit")
     // The bus ends together with this command.

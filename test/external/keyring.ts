@@ -17,6 +17,10 @@ import { removeFolder } from "../helpers/folders.ts"
 
 const PASSWORD = "the person's own"
 
+function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode !== null || signalCode !== null
+}
+
 export class Desktop {
   /** The environment for programs in this session. */
   readonly environment: Readonly<Record<string, string>>
@@ -33,14 +37,20 @@ export class Desktop {
   async unlock(): Promise<void> {
     await this.end()
     const args = ["--foreground", "--unlock", "--components=secrets"]
-    this.#daemon = spawn("gnome-keyring-daemon", args, {
+    const daemon = spawn("gnome-keyring-daemon", args, {
       env: { ...process.env, ...this.environment },
       stdio: ["pipe", "ignore", "ignore"],
     })
-    this.#daemon.stdin?.end(PASSWORD)
+    // This rejects if the program isn't installed.
+    await once(daemon, "spawn")
+    this.#daemon = daemon
+    daemon.stdin.end(PASSWORD)
     const bus = ["--dest=org.freedesktop.DBus", "/org/freedesktop/DBus"]
     const owned = [...bus, "org.freedesktop.DBus.NameHasOwner", "string:org.freedesktop.secrets"]
-    while (!this.#send(owned).includes("boolean true")) await pause(20)
+    while (!this.#send(owned).includes("boolean true")) {
+      if (hasEnded(daemon)) throw new Error("gnome-keyring-daemon ended before it was on the bus")
+      await pause(20)
+    }
   }
 
   /**
@@ -56,7 +66,7 @@ export class Desktop {
   /** Ends the keychain. Its content stays on the disk. */
   async end(): Promise<void> {
     const daemon = this.#daemon
-    if (daemon === null) return
+    if (daemon === null || hasEnded(daemon)) return
     const exit = once(daemon, "exit")
     daemon.kill()
     await exit
