@@ -48,6 +48,11 @@ export function fieldFinder(body: JsonObject): FieldFinder {
     })
 }
 
+/** Returns the first of the values that is a text and isn't empty. */
+export function firstText(values: readonly unknown[]): string | undefined {
+  return values.find((value): value is string => typeof value === "string" && value !== "")
+}
+
 /** Returns a field's name as it is in all spellings: `expiresin` for `expires_in`. */
 export function normalizeFieldName(name: string): string {
   return name.toLowerCase().replaceAll(/[_-]/g, "")
@@ -82,5 +87,9 @@ export function parseBody(text: string): JsonObject | null {
  */
 export function parseForm(text: string): JsonObject | null {
   if (!/^[A-Za-z_]{1,64}=[^\s<>{}"]*$/.test(text.trim())) return null
-  return Object.fromEntries(new URLSearchParams(text.trim()))
+  return parseQuery(text.trim())
+}
+
+export function parseQuery(text: string): JsonObject {
+  return Object.fromEntries(new URLSearchParams(text))
 }

@@ -4,7 +4,7 @@ import channels from "node:diagnostics_channel"
 import type { ClientRequest, IncomingMessage } from "node:http"
 
 import { tryOrNull } from "../../../../src/core/base/errors.ts"
-import { tokenFields, asTokenString } from "../shared/fields.ts"
+import { tokenFields } from "../shared/fields.ts"
 import { bearerToken } from "../shared/recognize.ts"
 import type { KeptResponse } from "../shared/types.ts"
 import { recordName } from "./record.ts"
@@ -33,8 +33,8 @@ function remember(tokens: Map<string, number>, name: string | undefined): void {
   if (tokens.size > REMEMBERED_MAX) tokens.delete(tokens.keys().next().value!)
 }
 
-function accessName({ body, next }: KeptResponse): string | undefined {
-  const token = asTokenString(tokenFields(body)["accesstoken"]) ?? next
+function accessName(response: KeptResponse): string | undefined {
+  const token = tokenFields(response).accessToken ?? response.next
   return token && recordName(token)
 }
 

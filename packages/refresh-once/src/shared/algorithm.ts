@@ -13,7 +13,7 @@
  * 6. Only a caller whose own token is spent gets an `invalid_grant` that no server has sent.
  */
 
-import { jwtPart, replaceToken, tokenFields, asTokenString } from "./fields.ts"
+import { jwtPart, replaceToken, tokenFields } from "./fields.ts"
 import type {
   Claim,
   HttpResponse,
@@ -149,17 +149,16 @@ async function isUsable<R extends TokenRecord>(
   response: KeptResponse,
   storage: Storage<R>,
 ): Promise<boolean> {
-  const fields = tokenFields(response.body)
+  const { accessToken, expiresIn, idToken } = tokenFields(response)
   const ageMs = Date.now() - response.at
-  const lifetimeMs = Number(fields["expiresin"]) * 1_000 || UNKNOWN_LIFETIME_MS
-  const { exp, iat } = jwtPart(fields["idtoken"], 1)
+  const lifetimeMs = expiresIn * 1_000 || UNKNOWN_LIFETIME_MS
+  const { exp, iat } = jwtPart(idToken, 1)
   const idLifetimeMs = (Number(exp) - Number(iat)) * 1_000 || Infinity
   const idUsableMs = iat === undefined ? Infinity : Math.min(idLifetimeMs, ID_TOKEN_AGE_MS)
   const usableMs = Math.min(lifetimeMs - Math.min(MARGIN_MS, lifetimeMs / 4), idUsableMs)
   // The clocks of two servers may differ a little. More means that a clock was set back.
   if (response.error || ageMs < -5_000 || ageMs >= usableMs) return false
   if (storage.accepts?.(response) === false) return false
-  const accessToken = asTokenString(fields["accesstoken"])
   const { revoked, spent } = accessToken === undefined ? {} : await storage.read(accessToken)
   return !revoked && !spent
 }

@@ -7,11 +7,12 @@ import type { HttpResponse } from "./types.ts"
  * Returns the earlier of the local time and the server's, epoch ms. Returns null without a
  * response, because a wrong clock also makes certificates fail.
  */
-export function trustedNow({ body, headers, status }: HttpResponse): number | null {
+export function trustedNow(response: HttpResponse): number | null {
+  const { headers, status } = response
   if (status === 0) return null
   const date = Date.parse(headers.find(([name]) => name === "date")?.[1] ?? "")
   if (date) return Math.min(Date.now(), date)
   // Browsers hide the `Date` of another origin.
-  const { accesstoken, idtoken } = tokenFields(body)
-  return Math.min(Date.now(), Number(jwtPart(idtoken ?? accesstoken, 1)["iat"]) * 1_000 || Infinity)
+  const { accessToken, idToken } = tokenFields(response)
+  return Math.min(Date.now(), Number(jwtPart(idToken ?? accessToken, 1)["iat"]) * 1_000 || Infinity)
 }

@@ -3,7 +3,7 @@
 import type { RefreshReport } from "../types.ts"
 import { isShareableWithWaiter } from "./algorithm.ts"
 import { OWN_REQUEST_MARKER } from "./exchange.ts"
-import { asTokenString, tokenFields } from "./fields.ts"
+import { tokenFields } from "./fields.ts"
 import { type Call, peek, readCall, TOKEN_STREAM_MS } from "./read-request.ts"
 import { TOKEN_REQUEST_PREFILTER, recognize, type Recognized } from "./recognize.ts"
 import { toResponse } from "./to-response.ts"
@@ -89,7 +89,7 @@ async function reportLogin(
   // node-fetch has no web stream, and its clone stalls until the original is read.
   if (!response.body?.getReader) return
   const body = await peek(response.clone(), TOKEN_STREAM_MS)
-  const token = asTokenString(tokenFields(body ?? "")["refreshtoken"])
+  const token = tokenFields({ body: body ?? "" }).refreshToken
   if (token) await logIn(token)
 }
 

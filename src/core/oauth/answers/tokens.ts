@@ -5,7 +5,7 @@
  * up.
  */
 
-import { type FieldFinder, fieldFinder, isAbsent, type JsonObject } from "../json.ts"
+import { type FieldFinder, fieldFinder, firstText, isAbsent, type JsonObject } from "../json.ts"
 import {
   unverifiedJwtClaims,
   jwtExpiryMs,
@@ -78,7 +78,7 @@ export function readTokens(body: JsonObject, nowMs: number | null = null): Parse
   if (tokenType === null) faults.push("token_type")
 
   // Some servers send null if the refresh token stays the same, for instance Notion.
-  const refreshToken = nonEmptyText(fields("refresh_token")[0])
+  const refreshToken = firstText(fields("refresh_token")) ?? null
   const lifetime = readLifetime(fields, accessToken ?? "")
   const [anyScope] = fields("scope", "scopes")
   const scope = scopeOf(anyScope)

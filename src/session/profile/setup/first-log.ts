@@ -8,7 +8,7 @@ import { createHash } from "node:crypto"
 import { existsSync } from "node:fs"
 
 import { QuorateError, usageError, refusedError } from "../../../core/base/errors.ts"
-import { decodeText } from "../../../core/oauth/text.ts"
+import { decodeText } from "../../../io/files/text-encoding.ts"
 import { firstIdOf } from "../../../core/refresh/state/members.ts"
 import type { MemberId } from "../../../core/refresh/types.ts"
 import { publicKeyOf } from "../../../io/crypto/member-key.ts"
