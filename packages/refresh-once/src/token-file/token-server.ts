@@ -112,8 +112,9 @@ async function readMetadata(issuer: string, options: RefreshFileOptions): Promis
 /** Makes the error for a request that has not reached the server. */
 export function serverUnreachable(cause: string, otherWay = ""): QuorateError {
   const message = `the server cannot be reached (${cause})`
+  const suspect = cause.startsWith("PROXY_") ? "the proxy" : "the network"
   return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
-    hint: `check the network, then try again${otherWay}; the login is kept`,
+    hint: `check ${suspect}, then try again${otherWay}; the login is kept`,
     statusCause: cause,
   })
 }
