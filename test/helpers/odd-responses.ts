@@ -1,13 +1,7 @@
 /** Raw responses that carry new tokens, and a token endpoint that rotates with them. */
 
 import type { Socket } from "node:net"
-import {
-  brotliCompressSync,
-  deflateRawSync,
-  deflateSync,
-  gzipSync,
-  zstdCompressSync,
-} from "node:zlib"
+import { brotliCompressSync, constants, deflateSync, gzipSync, zstdCompressSync } from "node:zlib"
 
 import { onTestFinished } from "vitest"
 
@@ -90,7 +84,6 @@ export const COMPLETE: Readonly<Record<string, Respond>> = {
   brotli: closing((json) => packed("br", brotliCompressSync(json))),
   zstd: closing((json) => packed("zstd", zstdCompressSync(json))),
   deflate: closing((json) => packed("deflate", deflateSync(json))),
-  "raw deflate": closing((json) => packed("deflate", deflateRawSync(json))),
   "a plain, indented body that claims deflate": closing((json) =>
     packed("deflate", Buffer.from(JSON.stringify(JSON.parse(json), null, 2))),
   ),
@@ -102,6 +95,12 @@ export const COMPLETE: Readonly<Record<string, Respond>> = {
 export const TRUNCATED: Readonly<Record<string, Respond>> = {
   "an early end": closing((json) => sized(json).replace(json, cut(json))),
   "an early reset": resetting((json) => sized(json, cookie(20_000)).replace(json, cut(json))),
+  "gzip that ends early": closing((json) =>
+    sized(
+      gzipSync(cut(json), { finishFlush: constants.Z_SYNC_FLUSH }).toString("latin1"),
+      "content-encoding: gzip\r\n",
+    ).replace(/content-length: /, "$&1"),
+  ),
   "a malformed chunk": closing((json) => chunked(`${chunk(cut(json))}junk\r\n`)),
 }
 

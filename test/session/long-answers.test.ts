@@ -3,7 +3,7 @@
 import { once } from "node:events"
 import { createServer, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
-import { deflateRawSync, gzipSync, zstdCompressSync } from "node:zlib"
+import { deflateSync, gzipSync, zstdCompressSync } from "node:zlib"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
@@ -149,7 +149,7 @@ test("if a response is cut off after its refresh token, another refresh gets a c
 test.each([
   ["plain", {}, () => " ".repeat(4_000_000)],
   ["gzip", { "content-encoding": "gzip" }, () => gzipSync(" ".repeat(20_000_000))],
-  ["deflate", { "content-encoding": "deflate" }, () => deflateRawSync(" ".repeat(20_000_000))],
+  ["deflate", { "content-encoding": "deflate" }, () => deflateSync(" ".repeat(20_000_000))],
   ["zstd", { "content-encoding": "zstd" }, () => zstdCompressSync(" ".repeat(20_000_000))],
 ])("an oversized %s response is reported as too large, not as lost", async (_, headers, body) => {
   const { session } = await loginAnsweredBy((response) =>

@@ -3,8 +3,9 @@
  * system's certificate authorities, and checks the certificate whatever the environment says.
  */
 
-import { decompressorFor } from "../../../../src/io/http/compression.ts"
 import type { ReceivedResponse } from "../../../../src/io/http/read-response.ts"
+import { decompressBody } from "../../../../src/io/http/unpack.ts"
+import { RESPONSE_BYTES_MAX } from "../shared/exchange.ts"
 import type { Fetch } from "../shared/types.ts"
 import { sendOnOwnConnection } from "./connect.ts"
 
@@ -39,33 +40,16 @@ export function directFetch(proxy: string | null): Fetch {
   }
 }
 
-async function responseOf({ body, error, headers, status }: ReceivedResponse): Promise<Response> {
+function responseOf({ body, error, headers, status }: ReceivedResponse): Response {
   const all = new Headers(headers as [string, string][])
-  const chunks = await decompressed(body, all.get("content-encoding") ?? "", error !== null)
-  const stream = [204, 205, 304].includes(status) ? null : bodyStream(chunks, error)
+  const plain = decompressBody(body, all.get("content-encoding") ?? "", RESPONSE_BYTES_MAX)
+  const stream = [204, 205, 304].includes(status)
+    ? null
+    : bodyStream([plain.body], error ?? plain.error)
   return new Response(stream, { status, headers: all })
 }
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
-
-/** Decompresses only as much as the reader takes, so the reader's limit applies. */
-async function decompressed(body: Buffer, coding: string, isCut: boolean): Promise<Chunks> {
-  const name = decompressorFor(body, coding)
-  if (name === null) return [body]
-  const zlib = await import("node:zlib")
-  // Node 22.15 is the first with zstd.
-  if (!(`create${name}` in zlib)) return [body]
-  const { BROTLI_OPERATION_FLUSH, Z_SYNC_FLUSH, ZSTD_e_flush } = zlib.constants
-  const finishFlush = {
-    BrotliDecompress: BROTLI_OPERATION_FLUSH,
-    InflateRaw: Z_SYNC_FLUSH,
-    Unzip: Z_SYNC_FLUSH,
-    ZstdDecompress: ZSTD_e_flush,
-  }[name]
-  return zlib[`create${name}`](isCut ? { finishFlush } : {})
-    .on("error", () => {})
-    .end(body)
-}
 
 /** Returns a stream that fails only after its reader has got every chunk. */
 export function bodyStream(chunks: Chunks, error: Error | null): ReadableStream<Uint8Array> {
