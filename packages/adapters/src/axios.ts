@@ -1,6 +1,6 @@
 /**
  * Interceptors for axios 1. Every request of an instance to the named origins carries the token. If
- * a request is rejected with 401, it is sent once more with the next token.
+ * a request is rejected with 401, it is sent again with the next token.
  */
 
 import type {
@@ -11,16 +11,11 @@ import type {
   InternalAxiosRequestConfig,
 } from "axios"
 
-import {
-  authorizationHeaderValue,
-  requestHeaders,
-  type TokenToSend,
-  wantsNewDpopProof,
-} from "#http/authorization"
+import { authorizationHeaderValue, requestHeaders, type TokenToSend } from "#http/authorization"
 import { type Endpoint, endpointOf, PAGE_ORIGIN } from "#http/endpoint-pauses"
 import { isReadOnce } from "#http/fetch"
 import { ANY_HTTPS_ORIGIN, includesOrigin } from "#http/origins"
-import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
+import { type Attempt, RejectedTokens } from "#http/rejected-tokens"
 import { oldPackageError, usageError } from "#base/errors"
 import { quoteUrl } from "#base/shown-url"
 import type { Session } from "#api/types"
@@ -87,47 +82,44 @@ export function attachSession(
   const renewing = response.use(report, async (error: AxiosError): Promise<AxiosResponse> => {
     const { config } = error
     const refused = config && tokenIn(config)
-    if (config === undefined || refused === undefined || error.response === undefined) throw error
-    const { headers, status } = error.response
-    const endpoint = endpointIn(config)
-    // Use an instance with the same settings but no interceptors, so that the application's
-    // interceptors see the request and its response only once.
-    const again = async (token: TokenToSend, last?: LastAnswer): Promise<AxiosResponse> => {
-      sign(instance, config, token, last)
-      try {
-        const answer = await instance.create().request(config)
-        rejected.responded(endpoint, token.accessToken, answer.status)
-        return answer
-      } catch (failure) {
-        const answer = (failure as AxiosError).response
-        if (answer !== undefined) rejected.responded(endpoint, token.accessToken, answer.status)
-        throw failure
-      }
+    if (config === undefined || refused === undefined) throw error
+    const send = (token: TokenToSend, last?: Settled): Promise<Attempt<Settled>> => {
+      sign(instance, config, token, last && { headers: pairsOf(last.answer.headers) })
+      // Use an instance with the same settings but no interceptors, so that the application's
+      // interceptors see the request and its response only once.
+      return instance.create().request(config).then(attemptOf, failedAttemptOf)
     }
-    if (
-      status === 401 &&
-      !isReadOnce(config.data) &&
-      wantsNewDpopProof(refused, status, challengeOf(headers))
-    )
-      return again(refused, { headers: pairsOf(headers) })
-    rejected.responded(endpoint, refused.accessToken, status)
-    if (status !== 401) throw error
-    const next = await rejected.replace(refused.accessToken, waitOf(config), endpoint)
-    if (next.accessToken === refused.accessToken || isReadOnce(config.data)) throw error
-    try {
-      return await again(next)
-    } catch (second) {
-      const isRefused = (second as AxiosError).response?.status === 401
-      if (!isRefused || !deservesLastAttempt(next)) throw second
-      const last = await rejected.replace(next.accessToken, waitOf(config), endpoint)
-      if (last.accessToken === next.accessToken) throw second
-      return again(last)
-    }
+    const { answer, failure } = await rejected.resend(refused, failedAttemptOf(error), {
+      endpoint: endpointIn(config),
+      send,
+      mayRepeat: () => !isReadOnce(config.data),
+      wait: waitOf(config),
+    })
+    if (failure !== undefined) throw failure
+    return answer
   })
   return () => {
     request.eject(signing)
     response.eject(renewing)
   }
+}
+
+/** A response, and the error that axios has thrown for its status. */
+interface Settled {
+  readonly answer: AxiosResponse
+  readonly failure: AxiosError | undefined
+}
+
+function attemptOf(answer: AxiosResponse, failure?: AxiosError): Attempt<Settled> {
+  // A custom adapter may give no headers.
+  const { headers = {}, status } = answer as Partial<AxiosResponse> & { readonly status: number }
+  return { response: { answer, failure }, status, challenge: challengeOf(headers) }
+}
+
+/** @throws the error if it has no response. */
+function failedAttemptOf(error: AxiosError): Attempt<Settled> {
+  if (error.response === undefined) throw error
+  return attemptOf(error.response, error)
 }
 
 type LastAnswer = Parameters<typeof requestHeaders>[2]

@@ -7,10 +7,10 @@
 import { AuthClient } from "google-auth-library"
 
 import { oldPackageError } from "#base/errors"
-import { authorizationHeaderValue } from "#http/authorization"
+import { authorizationHeaderValue, type TokenToSend } from "#http/authorization"
 import { type Endpoint, endpointOf } from "#http/endpoint-pauses"
 import { isReadOnce } from "#http/fetch"
-import { RejectedTokens } from "#http/rejected-tokens"
+import { type Attempt, RejectedTokens } from "#http/rejected-tokens"
 import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"
 
@@ -47,35 +47,26 @@ export class SessionAuthClient extends AuthClient {
   /** Sends a request with the session's token. */
   override async request<T>(options: Options): Answer<T> {
     const token = plainToken(await this.#session.getToken())
-    const endpoint = endpointIn(options)
-    try {
-      return await this.#send<T>(options, token, endpoint)
-    } catch (error) {
-      if (statusOf(error) !== 401) throw error
-      const next = await this.#rejected.replace(token.accessToken, {}, endpoint)
-      if (next.accessToken === token.accessToken || isReadOnce(options.data)) throw error
-      return this.#send<T>(options, next, endpoint)
+    // The transporter throws for a status that isn't a success, so the response is a promise.
+    const send = async (next: TokenToSend): Promise<Attempt<{ readonly answer: Answer<T> }>> => {
+      const answer = this.transporter.request<T>(this.#signed(options, next))
+      const status = await answer.then((response) => response.status, statusOf)
+      return { response: { answer }, status: status ?? (await answer).status }
     }
+    const { answer } = await this.#rejected.resend(token, await send(token), {
+      endpoint: endpointIn(options),
+      send,
+      mayRepeat: () => !isReadOnce(options.data),
+    })
+    return answer
   }
 
-  async #send<T>(options: Options, token: Token, endpoint: Endpoint): Answer<T> {
-    try {
-      const response = await this.transporter.request<T>(this.#signed(options, token))
-      this.#rejected.responded(endpoint, token.accessToken, response.status)
-      return response
-    } catch (error) {
-      const status = statusOf(error)
-      if (status !== undefined) this.#rejected.responded(endpoint, token.accessToken, status)
-      throw error
-    }
-  }
-
-  #signed(options: Options, token: Token): Options {
+  #signed(options: Options, token: TokenToSend): Options {
     const headers = new Headers(options.headers)
     return { ...options, headers: this.addUserProjectAndAuthHeaders(headers, this.#headers(token)) }
   }
 
-  #headers(token: Token): Headers {
+  #headers(token: TokenToSend): Headers {
     return this.addSharedMetadataHeaders(
       new Headers({ authorization: authorizationHeaderValue(token) }),
     )

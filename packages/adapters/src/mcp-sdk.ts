@@ -7,7 +7,7 @@
 import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.js"
 
 import { endpointOf } from "#http/endpoint-pauses"
-import { discardBody } from "#http/fetch"
+import { attemptOf } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
 import { isQuorateError } from "#base/errors"
 import { readTokens } from "#oauth/answers/tokens"
@@ -29,7 +29,7 @@ export interface TransportAuth {
   /** The `authProvider` option of the SDK's transport. */
   readonly authProvider: OAuthClientProvider
   /**
-   * Refreshes once after a 401. The SDK alone would start a new login, because it has no refresh
+   * Refreshes after a 401. The SDK alone would start a new login, because it has no refresh
    * token.
    */
   readonly fetch: typeof fetch
@@ -54,7 +54,7 @@ export function transportAuth(session: LoginSession, provider: OAuthClientProvid
   let resource: readonly string[] = []
   const ours: Partial<OAuthClientProvider> = {
     async tokens(): Promise<OAuthTokens | undefined> {
-      const token = await orLogin(session.getToken())
+      const token = await session.getToken().catch(unlessLogin)
       if (token === undefined) return undefined
       const { accessToken, expiresAt, scope, tokenType } = plainToken(token)
       given = [accessToken, ...given.filter((token) => token !== accessToken)].slice(0, GIVEN_MAX)
@@ -104,14 +104,9 @@ function overlaid<T extends object>(provider: T, ours: Partial<T>): T {
   })
 }
 
-/** Returns undefined if only a login helps. The SDK then begins one. */
-async function orLogin(token: Promise<Token>): Promise<Token | undefined> {
-  try {
-    return await token
-  } catch (error) {
-    if (isQuorateError(error) && error.kind === "login") return undefined
-    throw error
-  }
+/** Throws the error unless only a login helps. The SDK then begins one. */
+function unlessLogin(error: unknown): undefined {
+  if (!isQuorateError(error) || error.kind !== "login") throw error
 }
 
 /**
@@ -130,15 +125,13 @@ function fetchAgain(
     const headers = new Headers(init?.headers)
     const sent = /^Bearer (.+)$/i.exec(headers.get("authorization") ?? "")?.[1]
     if (sent === undefined || !isOurs(sent)) return response
-    const endpoint = endpointOf(init?.method, input instanceof Request ? input.url : input)
-    rejected.responded(endpoint, sent, response.status)
-    if (response.status !== 401) return response
-    const next = await orLogin(rejected.replace(sent, {}, endpoint))
-    if (next === undefined || next.accessToken === sent) return response
-    discardBody(response)
-    headers.set("authorization", `Bearer ${next.accessToken}`)
-    const second = await fetch(input, { ...init, headers })
-    rejected.responded(endpoint, next.accessToken, second.status)
-    return second
+    return rejected.resend({ accessToken: sent, tokenType: "Bearer" }, attemptOf(response), {
+      endpoint: endpointOf(init?.method, input instanceof Request ? input.url : input),
+      send: async ({ accessToken }) => {
+        headers.set("authorization", `Bearer ${accessToken}`)
+        return attemptOf(await fetch(input, { ...init, headers }))
+      },
+      onError: unlessLogin,
+    })
   }
 }

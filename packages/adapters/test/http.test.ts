@@ -57,22 +57,6 @@ test("the fetch adapter does not resend a stream after a rejection, and the next
   expect(as.counters().posts).toBe(2)
 })
 
-test("the axios adapter makes a third attempt if the second token came from another member", async () => {
-  const { session } = await loggedIn(await server())
-  const target = await api()
-  const client = axios.create({ baseURL: target.url })
-  attachSession(client, session)
-  const getToken = session.getToken.bind(session)
-  vi.spyOn(session, "getToken").mockImplementation(async (options) => {
-    const token = await getToken(options)
-    if (token.generation < 3) target.refuse(token.accessToken)
-    return { ...token, source: "adopted" }
-  })
-
-  expect((await client.post("", {})).status).toBe(200)
-  expect(target.seen).toHaveLength(3)
-})
-
 test("the axios adapter refreshes once for five rejected requests, and interceptors see one response each", async () => {
   const as = await server()
   const { session } = await loggedIn(as)
@@ -277,6 +261,23 @@ const CLIENTS: Record<
     return (url) => client.request({ baseURL, url })
   },
 }
+
+test.for(["axios", "Google"])(
+  "%s: a third attempt follows if the second token came from another member",
+  async (name) => {
+    const target = await api()
+    const { session } = await loggedIn(await server(), { origins: [target.url] })
+    const getToken = session.getToken.bind(session)
+    vi.spyOn(session, "getToken").mockImplementation(async (options) => {
+      const token = await getToken(options)
+      if (token.generation < 3) target.refuse(token.accessToken)
+      return { ...token, source: "adopted" }
+    })
+
+    expect(await CLIENTS[name]?.(session, target.url)("path")).toMatchObject({ status: 200 })
+    expect(target.seen).toHaveLength(3)
+  },
+)
 
 test.for(Object.entries(CLIENTS))(
   "%s: an endpoint that rejects a new token too causes no refresh at its next 401",

@@ -7,7 +7,7 @@ import { Client } from "@modelcontextprotocol/sdk/client/index.js"
 import { StreamableHTTPClientTransport } from "@modelcontextprotocol/sdk/client/streamableHttp.js"
 import { McpServer } from "@modelcontextprotocol/sdk/server/mcp.js"
 import { StreamableHTTPServerTransport } from "@modelcontextprotocol/sdk/server/streamableHttp.js"
-import { expect, test } from "vitest"
+import { expect, test, vi } from "vitest"
 
 import { authProvider } from "../src/mcp-client.ts"
 import { transportAuth } from "../src/mcp-sdk.ts"
@@ -114,6 +114,22 @@ test("the MCP adapter (SDK 1) repeats a request although a wrapper has cloned it
   cloneEachResponse()
 
   expect((await auth.fetch(target.url, { headers })).status).toBe(200)
+})
+
+test("the MCP adapter (SDK 1) makes a third attempt if the second token came from another member", async () => {
+  const { session } = await loggedIn(await server())
+  const target = await api()
+  const getToken = session.getToken.bind(session)
+  vi.spyOn(session, "getToken").mockImplementation(async (options) => {
+    const token = await getToken(options)
+    if (token.generation < 3) target.refuse(token.accessToken)
+    return { ...token, source: "adopted" }
+  })
+  const auth = transportAuth(session, new OwnProvider(target.url))
+  const headers = { authorization: `Bearer ${(await auth.authProvider.tokens())?.access_token}` }
+
+  expect((await auth.fetch(target.url, { headers })).status).toBe(200)
+  expect(target.seen).toHaveLength(3)
 })
 
 test("the MCP adapter (SDK 1) causes no refresh at the next 401 of an endpoint that rejects a new token too", async () => {

@@ -1,7 +1,7 @@
 /**
  * Passes requests on to one API and adds the access token, for programs that can't fetch a token
  * themselves. Decides which headers are passed on, how long the API may be silent, and which
- * requests are sent again: once after a 401, if the gateway has the whole body.
+ * requests are sent again: after a 401, if the gateway has the whole body.
  */
 
 import {
@@ -19,11 +19,12 @@ import { pipeline } from "node:stream/promises"
 import { usageError } from "#base/errors"
 import { isLoopback } from "#oauth/loopback"
 import { httpAgentForUrl } from "#http/connection"
+import { attemptOfMessage } from "#http/answer"
 import { addSystemAuthorities } from "#http/authorities"
-import { requestHeaders, wantsNewDpopProof } from "#http/authorization"
+import { requestHeaders, type TokenToSend } from "#http/authorization"
 import { type Endpoint, endpointOf } from "#http/endpoint-pauses"
 import { type Header, headersOf, forwardedHeaders } from "#http/headers"
-import { deservesLastAttempt, RejectedTokens } from "#http/rejected-tokens"
+import { type Attempt, RejectedTokens } from "#http/rejected-tokens"
 import { defaultUserAgent } from "#http/user-agent"
 import type { Session, Token } from "#api/types"
 import { headerRewriter, OUTSIDE_PATH, upstreamPathPrefix } from "./api-addresses.ts"
@@ -89,9 +90,9 @@ interface JoinedSocket {
 }
 
 interface Signed {
-  readonly token: Token
+  readonly token: TokenToSend
   /** The API's response to the same request, if it asked for another proof. */
-  readonly refused?: { readonly headers: readonly Header[] }
+  readonly refused: { readonly headers: readonly Header[] } | undefined
 }
 
 export class Upstream {
@@ -193,7 +194,7 @@ export class Upstream {
   }
 
   /**
-   * Sends a request with the token. Sends it once more if the API refuses the token or its proof,
+   * Sends a request with the token. Sends it again if the API refuses the token or its proof,
    * or has closed an idle connection.
    *
    * @param mayRepeat returns true while the request can be sent again.
@@ -204,36 +205,23 @@ export class Upstream {
     mayRepeat: () => boolean,
     signal: AbortSignal,
   ): Promise<IncomingMessage> {
-    const send = (signed: Signed): Promise<IncomingMessage> =>
-      sendOnce(signed).catch((error: NoAnswer) => {
-        // Try again if the system's store may know the authority that signed the API's certificate.
-        // The TLS handshake failed, so no byte of the request has been sent.
-        const mayHelp = error.wasIdle === true || addSystemAuthorities(error.cause)
-        if (!mayRepeat() || !mayHelp) throw error
-        return send(signed)
-      })
-    const token = await this.#session.getToken({ signal })
-    let answer = await send({ token })
-    const challenge = answer.headers["www-authenticate"] ?? null
-    if (mayRepeat() && wantsNewDpopProof(token, answer.statusCode ?? 0, challenge)) {
-      const refused = { headers: headersOf(answer) }
-      answer.destroy()
-      answer = await send({ token, refused })
-    }
-    const reported = (used: Token, response: IncomingMessage): IncomingMessage => {
-      this.#rejected.responded(endpoint, used.accessToken, response.statusCode ?? 502)
-      return response
-    }
-    if (reported(token, answer).statusCode !== 401) return answer
-    const next = await this.#rejected.replace(token.accessToken, { signal }, endpoint)
-    if (!mayRepeat() || next.accessToken === token.accessToken) return answer
-    answer.destroy()
-    answer = reported(next, await send({ token: next }))
-    if (answer.statusCode !== 401 || !deservesLastAttempt(next)) return answer
-    const last = await this.#rejected.replace(next.accessToken, { signal }, endpoint)
-    if (!mayRepeat() || last.accessToken === next.accessToken) return answer
-    answer.destroy()
-    return reported(last, await send({ token: last }))
+    const send = (
+      token: TokenToSend,
+      refused?: IncomingMessage,
+    ): Promise<Attempt<IncomingMessage>> =>
+      sendOnce({ token, refused: refused && { headers: headersOf(refused) } }).then(
+        attemptOfMessage,
+        (error: NoAnswer) => {
+          // Try again if the system's store may know the authority that signed the API's certificate.
+          // The TLS handshake failed, so no byte of the request has been sent.
+          const mayHelp = error.wasIdle === true || addSystemAuthorities(error.cause)
+          if (!mayRepeat() || !mayHelp) throw error
+          return send(token, refused)
+        },
+      )
+    const wait = { signal }
+    const token = await this.#session.getToken(wait)
+    return this.#rejected.resend(token, await send(token), { endpoint, mayRepeat, send, wait })
   }
 
   /** Returns the path and the query at the API. */

@@ -192,6 +192,27 @@ test("a request that is rejected with 401 is sent once more, with the next token
   expect(seen).toEqual(["Bearer first", "Bearer second"])
 })
 
+test.for([
+  ["adopted", ["t1", "t2", "t3"]],
+  ["refresh", ["t1", "t2"]],
+] as const)(
+  "if every token is rejected, and each is %s, the server gets %j",
+  async ([source, sent]) => {
+    const seen: (string | undefined)[] = []
+    const url = await mockServer((_, response, { headers }) => {
+      seen.push(headers.authorization?.replace("Bearer ", ""))
+      return response.writeHead(401).end()
+    })
+    const access: TokenSource = {
+      token: async () => token("t1"),
+      tokenAfterRefusal: async () => ({ ...token(`t${seen.length + 1}`), source }),
+    }
+
+    expect(await bridgeClient(url, access).ask("tools/call")).toHaveProperty("error")
+    expect(seen).toEqual(sent)
+  },
+)
+
 test("a call whose connection breaks is not sent again, and its client is told", async () => {
   const calls: string[] = []
   const url = await mockServer(({ method }, response) => {

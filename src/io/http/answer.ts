@@ -3,9 +3,17 @@
 import type { EventEmitter } from "node:events"
 import type { ClientRequest, IncomingMessage } from "node:http"
 
+import type { Attempt } from "./rejected-tokens.ts"
+
 /** @throws the connection's error, which has a `code`. */
 export function waitForResponse(sent: ClientRequest): Promise<IncomingMessage> {
   return waitFor(sent, "response")
+}
+
+export function attemptOfMessage(response: IncomingMessage): Attempt<IncomingMessage> {
+  const { headers, statusCode: status = 502 } = response
+  const discard = (): void => void response.destroy()
+  return { response, status, challenge: headers["www-authenticate"], discard }
 }
 
 /** Returns the first value of an event of a socket or a request, unless that fails or closes. */

@@ -5,10 +5,10 @@
  */
 
 import { isQuorateError, withErrorMessage } from "../../core/base/errors.ts"
-import { requestHeaders, type TokenToSend, wantsNewDpopProof } from "./authorization.ts"
+import { requestHeaders, type TokenToSend } from "./authorization.ts"
 import { endpointOf, type EndpointPauses } from "./endpoint-pauses.ts"
 import { checkOrigin, type Origins } from "./origins.ts"
-import { deservesLastAttempt, RejectedTokens, type AccessTokenSource } from "./rejected-tokens.ts"
+import { type Attempt, RejectedTokens, type AccessTokenSource } from "./rejected-tokens.ts"
 
 /**
  * Makes a `fetch` for one session. A caller's signal ends the wait for a token and the request
@@ -28,51 +28,28 @@ export function fetchWith(
     const wait = signal === undefined ? {} : { signal }
     const canRepeat = canSendAgain(input, init)
     const token = await session.getToken(wait)
-    const copy = (): string | URL | Request =>
-      canRepeat && input instanceof Request ? input.clone() : input
-    let response = await sendWithToken(copy(), init, token)
-    if (
-      canRepeat &&
-      wantsNewDpopProof(token, response.status, response.headers.get("www-authenticate"))
-    ) {
-      discardBody(response)
-      response = await sendWithToken(copy(), init, token, response)
+    const send = async (next: TokenToSend, refused?: Response): Promise<Attempt<Response>> => {
+      const copy = canRepeat && input instanceof Request ? input.clone() : input
+      return attemptOf(await sendWithToken(copy, init, next, refused))
     }
-    const endpoint = endpointOf(methodOf(input, init), urlOf(input))
-    rejected.responded(endpoint, token.accessToken, response.status)
-    const resend = async (again: typeof input, next: TokenToSend): Promise<Response> => {
-      const answer = await sendWithToken(again, init, next)
-      rejected.responded(endpoint, next.accessToken, answer.status)
-      return answer
-    }
-    const replace = async (used: TokenToSend, refused: Response): Promise<TokenToSend | null> => {
-      // The token is replaced even if the request can't be repeated, so that the next request is
-      // not rejected as well. The caller gets the 401.
-      const next = await rejected
-        .replace(used.accessToken, wait, endpoint)
-        .catch((error: unknown) => {
-          if (canRepeat) throw withResponse(error, refused)
-          return used
-        })
-      if (!canRepeat || next.accessToken === used.accessToken) return null
-      discardBody(refused)
-      return next
-    }
-    const second = response.status === 401 ? await replace(token, response) : null
-    if (second === null) return response
-    if (!deservesLastAttempt(second)) return resend(input, second)
-    response = await resend(copy(), second)
-    const third = response.status === 401 ? await replace(second, response) : null
-    return third === null ? response : resend(input, third)
+    return rejected.resend(token, await send(token), {
+      endpoint: endpointOf(methodOf(input, init), urlOf(input)),
+      send,
+      mayRepeat: () => canRepeat,
+      wait,
+      onError: (error, response) => {
+        if (canRepeat) throw withResponse(error, response)
+      },
+    })
   }
 }
 
-/**
- * Frees the connection of a response that nobody will read. Doesn't wait for that: if a wrapper of
- * `fetch` has cloned the response, `cancel` resolves only when the clone is read or cancelled too.
- */
-export function discardBody({ body }: Response): void {
-  void body?.cancel().catch(() => {})
+export function attemptOf(response: Response): Attempt<Response> {
+  const { headers, status } = response
+  // Doesn't wait: if a wrapper of `fetch` has cloned the response, `cancel` resolves only when the
+  // clone is read or cancelled too.
+  const discard = (): void => void response.body?.cancel().catch(() => {})
+  return { response, status, challenge: headers.get("www-authenticate"), discard }
 }
 
 /** Returns a copy, because several callers may get the same error. */
