@@ -1,7 +1,7 @@
 // @module-tag full
 
-// `refreshFile` on the oldest Bun and Deno that the manual names, and on the versions of Deno around
-// its change of `node:http`. The runtimes come from the npm registry.
+// `refreshFile` on the oldest Node, Bun and Deno that the manual names, and on the versions of Deno
+// around its change of `node:http`. The runtimes come from the npm registry.
 
 import { execFile } from "node:child_process"
 import { once } from "node:events"
@@ -11,6 +11,7 @@ import { createServer as createTlsServer } from "node:https"
 import { type AddressInfo, connect } from "node:net"
 import { join } from "node:path"
 import { promisify } from "node:util"
+import { gzipSync } from "node:zlib"
 
 import { expect, onTestFinished, test } from "vitest"
 
@@ -23,7 +24,7 @@ const README = readFileSync(
   join(import.meta.dirname, "../../packages/refresh-once/README.md"),
   "utf8",
 )
-const [, bun, deno] = /Bun ([\d.]+) and Deno ([\d.]+)/.exec(README) ?? []
+const [, node, bun, deno] = /Node (\d+), Bun ([\d.]+) and Deno ([\d.]+)/.exec(README) ?? []
 const PROGRAM = `
   import process from "node:process"
   import { refreshFile } from "./file.js"
@@ -35,18 +36,22 @@ async function portOf(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-test.for([`bun@${bun}.0`, `deno@${deno}.0`, "deno@2.5.6", "deno@2.7.13"])(
+test.for([`node@${node}`, `bun@${bun}.0`, `deno@${deno}.0`, "deno@2.5.6", "deno@2.7.13"])(
   "%s refreshes a file through the proxy in its options",
   async (runtime, { skip }) => {
     const [home, cwd] = [directory(), directory()]
     skip(!installed(home, runtime), "the npm registry is not reached")
     const [executable = ""] = globSync(
-      join(home, "node_modules/{@oven/bun-*/bin/bun,@deno/*/deno}"),
+      join(home, "node_modules/{node/bin/node,@oven/bun-*/bin/bun,@deno/*/deno}"),
     )
     const certificate = selfSigned()
     const tokens = { access_token: "at-1", refresh_token: "rt-1", token_type: "Bearer" }
     const port = await portOf(
-      createTlsServer(certificate, (_, response) => response.end(JSON.stringify(tokens))),
+      createTlsServer(certificate, (_, response) =>
+        response
+          .writeHead(200, { "content-encoding": "gzip" })
+          .end(gzipSync(JSON.stringify(tokens))),
+      ),
     )
     const proxy = createServer().on("connect", (_, socket) => {
       const way = connect(port, "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"))
