@@ -28,7 +28,10 @@ const [, node, bun, deno] = /Node (\d+), Bun ([\d.]+) and Deno ([\d.]+)/.exec(RE
 const PROGRAM = `
   import process from "node:process"
   import { refreshFile } from "./file.js"
-  console.log((await refreshFile("tokens.json", JSON.parse(process.argv[2]))).access_token)`
+  const options = JSON.parse(process.argv[2])
+  console.log((await refreshFile("tokens.json", options)).access_token)
+  const own = { ...options, sender: false, rejected: "at-1" }
+  console.log((await refreshFile("tokens.json", own)).access_token)`
 
 async function portOf(server: Server): Promise<number> {
   await once(server.listen(0, "127.0.0.1"), "listening")
@@ -37,7 +40,7 @@ async function portOf(server: Server): Promise<number> {
 }
 
 test.for([`node@${node}`, `bun@${bun}.0`, `deno@${deno}.0`, "deno@2.5.6", "deno@2.7.13"])(
-  "%s refreshes a file through the proxy in its options",
+  "%s refreshes a file through the proxy in its options, with and without the sender",
   async (runtime, { skip }) => {
     const [home, cwd] = [directory(), directory()]
     skip(!installed(home, runtime), "the npm registry is not reached")
@@ -45,12 +48,12 @@ test.for([`node@${node}`, `bun@${bun}.0`, `deno@${deno}.0`, "deno@2.5.6", "deno@
       join(home, "node_modules/{node/bin/node,@oven/bun-*/bin/bun,@deno/*/deno}"),
     )
     const certificate = selfSigned()
-    const tokens = { access_token: "at-1", refresh_token: "rt-1", token_type: "Bearer" }
+    let issued = 0
+    const nextTokens = (): string =>
+      JSON.stringify({ access_token: `at-${(issued += 1)}`, refresh_token: `rt-${issued}` })
     const port = await portOf(
       createTlsServer(certificate, (_, response) =>
-        response
-          .writeHead(200, { "content-encoding": "gzip" })
-          .end(gzipSync(JSON.stringify(tokens))),
+        response.writeHead(200, { "content-encoding": "gzip" }).end(gzipSync(nextTokens())),
       ),
     )
     const proxy = createServer().on("connect", (_, socket) => {
@@ -94,6 +97,6 @@ test.for([`node@${node}`, `bun@${bun}.0`, `deno@${deno}.0`, "deno@2.5.6", "deno@
 
     const { stdout } = await promisify(execFile)(executable, words, { cwd, env })
 
-    expect(stdout).toBe("at-1\n")
+    expect(stdout).toBe("at-1\nat-2\n")
   },
 )
