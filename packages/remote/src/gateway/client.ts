@@ -1,8 +1,8 @@
 /**
  * The client of a gateway, for programs and for web pages. It follows the gateway's events, and
  * asks for a newer token while callers are waiting for one. This file decides when to connect
- * again. The options decide how a request is sent, and what an event changes. This file must not
- * import packages, because web pages load it.
+ * again. The options decide how a request is sent, and what an event changes. Web pages load
+ * this file, so it imports no module of Node.
  */
 
 import { retryPauseMs } from "#base/random"

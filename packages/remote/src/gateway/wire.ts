@@ -1,8 +1,10 @@
 /**
  * The protocol between a gateway (`quorate gateway`) and its clients: the requests, the events, and
- * how both name a token. `client.ts` is the client for programs and web pages. This file
- * must not import packages, because web pages load it.
+ * how both name a token. `client.ts` is the client for programs and web pages. Web pages load
+ * this file, so it imports no module of Node.
  */
+
+import { createParser } from "eventsource-parser"
 
 import type { TokenVersion, Demand } from "#internal/core/refresh/types"
 import { count, type Fields, checkIsObject, finite, longText, text } from "#internal/io/wire/shape"
@@ -60,17 +62,14 @@ const EVENT_LENGTH_MAX = 1_048_576
  *   `tell` throws.
  */
 export function eventReader(tell: (type: string, value: unknown) => void): (text: string) => void {
-  let rest = ""
-  return (text) => {
-    const events = `${rest}${text}`.split("\n\n")
-    rest = events.pop() ?? ""
-    if (rest.length > EVENT_LENGTH_MAX) throw new TypeError("an event is not terminated")
-    for (const event of events) {
-      const type = /^event: (.*)$/m.exec(event)?.[1]
-      const data = /^data: (.*)$/m.exec(event)?.[1]
-      if (type !== undefined && data !== undefined) tell(type, JSON.parse(data))
-    }
-  }
+  const parser = createParser({
+    maxBufferSize: EVENT_LENGTH_MAX,
+    onEvent: ({ data, event }) => event !== undefined && tell(event, JSON.parse(data)),
+    onError({ type }) {
+      if (type === "max-buffer-size-exceeded") throw new TypeError("an event is not terminated")
+    },
+  })
+  return (text) => parser.feed(text)
 }
 
 /** Converts a status or a member from JSON, as `session/features/status/json.ts` writes it. */
