@@ -2,6 +2,10 @@
  * X-Wing (draft-connolly-cfrg-xwing-kem) combines X25519 with ML-KEM-768. An attacker who breaks
  * only one of them learns nothing. `hybrid.ts` loads this file only when it is needed, because its
  * library is large. The names in this file are those of the draft.
+ *
+ * That library has X-Wing too (`ml_kem768_x25519`), but computes X25519 in JavaScript and derives
+ * the key pair again for each decapsulation. It made a paired refresh of the CLI take 441 ms instead
+ * of 402, and the longest stall of a starting member 113 ms instead of 77.
  */
 
 import { randomBytes } from "node:crypto"

@@ -115,6 +115,20 @@ test("quorate opens what another implementation seals to its hybrid key", async 
   expect(own.open(sealed, CONTEXT)).toEqual(new Uint8Array([1, 2, 3]))
 })
 
+/** What 0.14.2 derived from a seed of sevens, and the bytes 1, 2, 3 that it sealed to that key. */
+const RELEASED = {
+  keyDigest: "6bb65477a1b7ef35da3a5ab38b2cd99d816e4adba17d052c554025be525d08ec",
+  sealed:
+    "AsBKy6fCmjT/h+9LZ45kKSscrb7+o5JmzgrL0y5HTWEoKf8xdY0f/c1p4vhnshRVmC8rFY83aUsb8FL4hFWYE9YQdsd9bpEHisWWn/ngn9CRT3r8nCg1V0jf/pdzwlP24Uzo4MbMW92iLsKzqwW3PrNjeu6uHW/C0J+I3a2kq1jc0ty+bYmPFwB1lEhFIRcl8U1OuIkn7yibmYBldLCeXmmZvXq/5qfEGk28hnjEXki3/5YHFpW5CPAfaNyE4bTzXxqbsrrbI4A+ENvgKh/eiWK8wAHe+dx2mWgMZsA3zhY1eG3jbhHUl5m/jdutkKAW78qw2gv4K2c00VlOlHW4BHrBBjTgC1l5DZq2z+PVJLjMb8Z7+VS8fZ1nRD/wKO2fDzQrdeHF9P+HM56IUyEWichEg5MzlcutaxrJDMNFdxUJ8hSpC4q5IXC3Ts6AsHFimSAp8BAIBbE5aNPCnQiEhgyioPa8nlWIc6dxZJsacEH1HbQK4mVE3qd3rV4k88QPNaLJkI8CFLOODuGRZ0eAS8CMaTqSEg8NvylOFiVNb53se88oLKfMXUZkO/mCwya5bNMHgaMTQMOX5YS9aZGhhiH1v/6bDCzJVhHF9/j49sKP7eJEqEiPw4uASFkvj9CF++rlRz26P6yfFm5Ug0RcSU+YyIX3WBwl8rNh5tiL57axU+UQbn4oAgNM3Stlnr76Bbs8h7ed3TNKDYMcSS5sj20Bn7Y/2GksR9MVuIDhqe24Oum5umhQR2ESANOEI49EOj4fTNx95PdG7lpre+HeB9XC2bKAO9mq/CRVbQFUpDC9bcUDlP9PVY+vu0eDQhtjffSh9Mru799TmxIi086b44dnY+eDuyzVLJ7XM3Jmw73SHElGII+BmHquD1iSIVUvFwNLNB5PP6WMcQEtSHYDGrG9pEnMS11YO6JBPEaNQAyT3i6IngZpuxIsoH3tvhvwRYUyQtcA3zrci9BXuyes6xg0WiJapGsqo5FwRisaQPRuPLDmwTbkTLqRHTQjinzSxyz9GUrVIu+Od8JvRRWsQdf/XqEkmuhZBy/Ba9ulc7w1sRHMkaPwLrAdsgS24/NS+3cWvuVYV6aOXGPVSg/zPspW3g/ThTXVqRgmDCB562jEYKn5GJtebm3An5yB6dt559R1NBWUJ4wg1dodr6uSB+pa59JvMi7mBFKBnLNsxb+GsMBGK97xtYrcT8qLOIjEIIXw8jEJHpDnYBVc5olXkmNcI3pwohy8CjRbCOAE0XtQUe7nwafwrCIUTh/2Q5sqeojRr3u4dB0VS9+5CkHMyRIMUA/q2W8+5n6IniiVSD35czzFRPxIvhfzDHTNZC1pV5MxbDOnh2fL13hcwHSM2vQuDkQ635SpouiE5KZSBkpSjNKjrnUeU0BOCrKRvZfToJMKh+U9lyinFta5rhWZifQvHSPk4qjJdyZ1pLCN/Pd/b8nVbBM0iIGJHaKT1G9fld6rQdBmmx2N/mb4Xw2ZXh61rRDKTXkEX85n5qYgAwgnC46L",
+}
+
+test("a member keeps the hybrid key of 0.14.2, and opens what that release sealed to it", async () => {
+  const own = hybridOpener(new Uint8Array(32).fill(7))
+
+  expect(digest(await own.key())).toBe(RELEASED.keyDigest)
+  expect(own.open(Buffer.from(RELEASED.sealed, "base64"), CONTEXT)).toEqual(Uint8Array.of(1, 2, 3))
+})
+
 function codeOf(work: () => unknown): string | null {
   try {
     work()
