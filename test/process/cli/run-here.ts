@@ -81,7 +81,7 @@ async function run(
   const before = { ...process.env }
   setEnvironment(environment)
   try {
-    const code = await start(argv, process)
+    const code = await start(argv)
     return { code, stdout: stdout.text, stderr: stderr.text }
   } finally {
     restore()

@@ -1,5 +1,4 @@
-// `token` writes its response without Node's streams. These are the unusual cases, and
-// `test/process/cli/token.test.ts` has the others.
+// Output into unusual pipes and files. `test/process/cli/token.test.ts` has the usual cases.
 
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -10,15 +9,13 @@ import { expect, test } from "vitest"
 
 import { isPosix } from "../../../../test/helpers/portable.ts"
 
-const MODULE = new URL("../../src/terminal/direct-streams.ts", import.meta.url)
 const OUTPUT = new URL("../../src/terminal/output.ts", import.meta.url)
 
 /** Starts a process that prints a response of `size` characters. */
 function answering(size: number, shell: string) {
   const source = `
-    const { directStreams } = await import(${JSON.stringify(MODULE.href)})
     const { Output } = await import(${JSON.stringify(OUTPUT.href)})
-    const output = new Output(false, directStreams())
+    const output = new Output(false)
     output.answer(null, "x".repeat(${size}))
     process.exitCode = await output.flushed() ? 0 : 1
   `
