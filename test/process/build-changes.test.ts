@@ -251,7 +251,9 @@ test("a short command loads few files, and nothing for a member or a connection"
 
   expect(files?.length).toBeLessThan(25)
   expect(files?.filter((url) => /member-|wire-options/.test(url))).toEqual([])
-  expect(builtins?.filter((name) => / (?:child_process|worker_threads)$/.test(name))).toEqual([])
+  expect(builtins?.filter((name) => / (?:child_process|worker_threads|zlib)$/.test(name))).toEqual(
+    [],
+  )
 })
 
 test("an entry that is built apart throws the library's own errors", async () => {
