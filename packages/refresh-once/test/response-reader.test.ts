@@ -4,6 +4,7 @@ import { expect, test } from "vitest"
 
 import { bodyStream } from "../src/sender/direct-fetch.ts"
 import { exchange } from "../src/shared/exchange.ts"
+import { tokenFields } from "../src/shared/fields.ts"
 import type { Refresh } from "../src/shared/types.ts"
 import { judge } from "../../../test/core/oauth/exchanges.ts"
 
@@ -30,6 +31,9 @@ const ROTATING: Readonly<Record<string, string>> = {
   "another service inside the envelope": `{"data":{"linked":{${OTHER}},${OWN}}}`,
   "another service first": `{"linked":{${OTHER}},${OWN}}`,
   "a list of other services": `{"identities":[{${OTHER}}],${OWN}}`,
+  "a list of accounts before an unknown envelope": `{"oauth_accounts":[{${OTHER}}],"user":{${OWN}}}`,
+  "a provider before an unknown envelope": `{"auth_provider":{${OTHER}},"user":{${OWN}}}`,
+  "the previous pair first": `{"previous":{${OTHER}},"current":{${OWN}}}`,
   "JSON inside a string": String.raw`{"note":"{\"refresh_token\":\"other\"}",${OWN},}`,
   "an extra comma, and no access token": '{"refresh_token":"own",}',
   "leading text, and `token` for the access token": 'Notice\n{"token":"a","refresh_token":"own"}',
@@ -45,6 +49,9 @@ const ROTATING: Readonly<Record<string, string>> = {
     'v2=a b&access_token=a&refresh_token=own&x={"refresh_token":"other"}',
   "a form with encoded names": "access%5Ftoken=a&refresh%5Ftoken=%6Fwn",
   "a form after leading text": "<b>Warning</b>\naccess_token=a&refresh_token=own",
+  "a form before trailing markup": "access_token=a&refresh_token=own<br />\n<b>Warning</b>",
+  "a form with a space between its tokens": "access_token=a&scope=read write&refresh_token=own&",
+  "a form whose refresh token comes first": "refresh_token=own&access_token=a",
   "a multipart form": `${part("access_token", "a")}${part("refresh_token", "own")}--x--`,
 }
 
@@ -58,6 +65,11 @@ const NOT_ROTATING: Readonly<Record<string, string>> = {
   "an error after leading text": 'Notice\n{"error":"invalid_grant","refresh_token":"***"}',
   "a line that quotes the request": "Bad request: grant_type=refresh_token&refresh_token=***",
   "a page with a link": '<a href="/?access_token=b&refresh_token=other">Sign in</a>',
+  "a page with a link in single quotes": "<a href='/?x=1&access_token=b&refresh_token=other&y'>",
+  "a page that offers a retry": "<a href='/retry?client_id=c&refresh_token=other'>Retry</a>",
+  "a firewall's sentence": "Blocked: client_id=c&refresh_token=other (rule 7)",
+  "a request quoted in lines": "Request blocked\ngrant_type=refresh_token\nrefresh_token=***\n",
+  "another service beside `token`": `{"token":"a","google":{${OTHER}}}`,
   "an empty body": "",
 }
 
@@ -74,6 +86,13 @@ test.for(Object.entries(ROTATING))("the new refresh token is found with %s", asy
   expect(await refreshTokensIn(body, true)).toEqual(["own", "own"])
 })
 
+test.for([
+  '{"data":{"refresh_token":"own","last_sync":{"error":"timeout"}}}',
+  '{"error":"0","data":{"token":"a","refresh_token":"own"}}',
+])("an error that isn't about the request doesn't hide the token in %s", (body) => {
+  expect(tokenFields({ body }).refreshToken).toBe("own")
+})
+
 test.for(Object.entries(NOT_ROTATING))("no refresh token is found in %s", async ([, body]) => {
   expect(await refreshTokensIn(body, true)).toEqual([null, null])
 })
@@ -81,7 +100,7 @@ test.for(Object.entries(NOT_ROTATING))("no refresh token is found in %s", async 
 test.for(Object.entries(ROTATING))(
   "wherever a response with %s is cut off, its token is kept exactly if it has arrived",
   async ([, body]) => {
-    const end = /wn(?:["&\n]|\r\n--)/.exec(body)
+    const end = /wn(?:["&<\n]|\r\n--)/.exec(body)
     const arrivedAt = end === null ? Infinity : end.index + end[0].length
     for (let length = 0; length <= body.length; length += 1) {
       const cut = body.slice(0, length)
@@ -91,12 +110,12 @@ test.for(Object.entries(ROTATING))(
   },
 )
 
-test("an unknown service's token isn't taken if the response is cut off in its own", async () => {
-  expect(await refreshTokensIn(`{"music":{${OTHER}},"access_token":"a`, false)).toEqual([
-    null,
-    null,
-  ])
-})
+test.for(['"access_token":"', '"access_token":"a'])(
+  "an unknown service's token isn't taken if the response is cut off at %s",
+  async (end) => {
+    expect(await refreshTokensIn(`{"music":{${OTHER}},${end}`, false)).toEqual([null, null])
+  },
+)
 
 test.for(["[", '{"a":', '{"access_token":"b"}', '"a":', "\n", "&a=", 'a="', '\\"'])(
   "the token is found in front of 200,000 times %j",
