@@ -1,7 +1,7 @@
 /**
  * An `AuthClient` for google-auth-library 10 and later, and so for `googleapis` and the clients of
- * Google Cloud. If a request is rejected with 401, it is sent once more with the next token. A 403
- * is about rights, which another token wouldn't change.
+ * Google Cloud. If a request is rejected with 401, it is sent again with the next token. A 403 is
+ * about rights, which another token wouldn't change.
  */
 
 import { AuthClient } from "google-auth-library"
