@@ -112,11 +112,11 @@ export class Dictionary {
           member: this.#members.indexOf(publicKeyFromMemberId(entry.member)),
           token: this.#heads.get(`${entry.epoch}.${entry.generation}`) ?? UNKNOWN,
         }
-      case "remove":
-        return {
-          type: "remove",
-          member: this.#members.indexOf(publicKeyFromMemberId(entry.member)),
-        }
+      case "remove": {
+        const member = this.#members.indexOf(publicKeyFromMemberId(entry.member))
+        // The model has no founder that never runs.
+        return member < 0 ? null : { type: "remove", member }
+      }
       default:
         return entry satisfies never
     }
