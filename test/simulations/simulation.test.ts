@@ -103,6 +103,13 @@ test("a simulated application keeps a valid token when its wall clock is set", a
   expect(violations).toEqual([])
 })
 
+test("a removal lets a cluster harden itself even if its write was reported as failed", async () => {
+  // In this step the voter's disk fails once, at the entry that removes the absent founder.
+  const { violations } = await runSeed(732_000_325, undefined, await mixedReleases(), [18])
+
+  expect(violations).toEqual([])
+})
+
 test("a run lists every exception, also one that it has not used", () => {
   const lines = coverageLines({ ...noCoverage(), exceptions: { eager: 3 } })
 

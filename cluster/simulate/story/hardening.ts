@@ -12,6 +12,7 @@ import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 import type { Checking } from "./checking.ts"
 import { nameOf } from "./invariants.ts"
+import { persistedOf } from "./log-reader.ts"
 
 /** A cluster without faults has hardened itself after this time, in ms. */
 const HARDENED_MS = 5_000
@@ -27,8 +28,11 @@ export class HardeningChecker {
   wrote(member: SimulatedMember, entry: AppEntry, read: LogEntry): void {
     const { complain, log, world } = this.#checking
     const { absentFounder = null, programs } = world()
-    if (read.type === "remove" && publicKeyFromMemberId(read.member) === absentFounder)
-      this.#isAbsentFounderRemoved = true
+    const removes = (one: LogEntry | null): boolean =>
+      one?.type === "remove" && publicKeyFromMemberId(one.member) === absentFounder
+    // A write that has failed isn't reported, but may be on the disk.
+    const written = read.type === "level" ? persistedOf(member).entries : [entry]
+    this.#isAbsentFounderRemoved ||= written.some((one) => removes(log.entry(one)))
     if (read.type === "level" && absentFounder !== null && !this.#isAbsentFounderRemoved)
       complain(`${nameOf(member)} hardens the cluster, although a member was never met`, 13)
     // Released programs admit at level 1.
