@@ -180,6 +180,25 @@ test.for([3_000, 5_500, 11_000])("so does one whose caller has waited for %i ms"
   expect(apart.harm).toEqual([])
 })
 
+test("an eager device waits for an election that a slow storage is still serving", async () => {
+  const apart = await expired({ fallback: "eager" })
+  const { desk, home, laptop, storage } = apart
+  await apart.meetUnderDesk()
+  home.world.setRoute({ requestLost: 1 })
+  desk.application.session.getToken({ mode: "force" }).catch(() => {})
+  await home.runFor(15_000)
+  apart.off(desk)
+  home.world.setRoute({ requestLost: 0 })
+  const { posts } = home.world.server.counts
+  storage.writeMs = 8_000
+
+  laptop.application.session.getToken({ mode: "force", timeoutMs: 2 * MINUTE_MS }).catch(() => {})
+  await home.runFor(2 * MINUTE_MS)
+
+  expect(home.world.server.counts.posts).toBe(posts)
+  expect(laptop.status()).toMatchObject({ cause: "holder_away", holder: desk.member.id })
+})
+
 test("the failure of a read from before the network's return doesn't count", async () => {
   const apart = await expired({ fallback: "eager" })
   const { desk, home, laptop, storage } = apart

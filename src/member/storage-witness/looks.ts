@@ -18,6 +18,8 @@ interface Look {
   read: "needed" | "running" | "done"
   /** True if the witness has entries that the device hasn't applied. */
   isBehind?: boolean
+  /** True if a confirmation has seen a call to the storage succeed, so that it is only slow. */
+  hasResponse?: boolean
   /** True if a quorum of devices would serve the caller as well. */
   readonly isConfirmation: boolean
   readonly end: (isCurrent: boolean) => void
@@ -69,8 +71,14 @@ export class Looks {
     this.#readingSinceMs = null
   }
 
+  /** A read or a write has succeeded. */
+  responded(): void {
+    for (const look of this.#open) look.hasResponse = look.isConfirmation
+  }
+
   /** The witness has the version of the object that was just read. */
   loaded(replica: Replica, device: WitnessRunnerView): void {
+    this.responded()
     const served = [...this.#open].filter(({ read }) => read === "running")
     for (const look of served) look.read = "done"
     // An idle device wouldn't ask for the entries that it lacks.
@@ -97,7 +105,7 @@ export class Looks {
     for (const { end } of this.#open) end(false)
   }
 
-  /** @param behindUntilMs replaces `untilMs` while the device hasn't applied the object's log. */
+  /** @param behindUntilMs replaces `untilMs` if the storage responds, or has shown entries that the device lacks. */
   #add(fields: Omit<Look, "end">, untilMs: number, behindUntilMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isCurrent: boolean): void => {
@@ -107,7 +115,8 @@ export class Looks {
       }
       const look: Look = { ...fields, end }
       let cancel = this.#clock.timer(untilMs, () => {
-        if (look.isBehind !== true || behindUntilMs <= untilMs) return end(false)
+        const isUnderWay = look.isBehind === true || look.hasResponse === true
+        if (!isUnderWay || behindUntilMs <= untilMs) return end(false)
         cancel = this.#clock.timer(behindUntilMs, () => end(false))
       })
       this.#open.add(look)
