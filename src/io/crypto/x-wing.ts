@@ -4,8 +4,8 @@
  * library is large. The names in this file are those of the draft.
  *
  * That library has X-Wing too (`ml_kem768_x25519`), but computes X25519 in JavaScript and derives
- * the key pair again for each decapsulation. It made a paired refresh of the CLI take 441 ms instead
- * of 402, and the longest stall of a starting member 113 ms instead of 77.
+ * the key pair again for each decapsulation. With it, a starting member blocks its application half
+ * as long again (`npm run bench -- open`).
  */
 
 import { randomBytes } from "node:crypto"
