@@ -2,11 +2,11 @@
 
 import { expect, test } from "vitest"
 
-import { bodyStream } from "../src/sender/direct-fetch.ts"
-import { exchange } from "../src/shared/exchange.ts"
-import { tokenFields } from "../src/shared/fields.ts"
-import type { Refresh } from "../src/shared/types.ts"
-import { judge } from "../../../test/core/oauth/exchanges.ts"
+import { bodyStream } from "../../../packages/refresh-once/src/sender/direct-fetch.ts"
+import { exchange } from "../../../packages/refresh-once/src/shared/exchange.ts"
+import { tokenFields } from "../../../packages/refresh-once/src/shared/fields.ts"
+import type { Refresh } from "../../../packages/refresh-once/src/shared/types.ts"
+import { judge } from "./exchanges.ts"
 
 const OWN = '"access_token":"a","refresh_token":"own"'
 const OTHER = '"access_token":"b","refresh_token":"other"'
@@ -33,6 +33,7 @@ const ROTATING: Readonly<Record<string, string>> = {
   "a list of other services": `{"identities":[{${OTHER}}],${OWN}}`,
   "a list of accounts before an unknown envelope": `{"oauth_accounts":[{${OTHER}}],"user":{${OWN}}}`,
   "a provider before an unknown envelope": `{"auth_provider":{${OTHER}},"user":{${OWN}}}`,
+  "a lone access token nearer the top": `{"bot":{"access_token":"b"},"data":{"user":{${OWN}}}}`,
   "the previous pair first": `{"previous":{${OTHER}},"current":{${OWN}}}`,
   "JSON inside a string": String.raw`{"note":"{\"refresh_token\":\"other\"}",${OWN},}`,
   "an extra comma, and no access token": '{"refresh_token":"own",}',
