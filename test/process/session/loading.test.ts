@@ -122,16 +122,20 @@ test("importing the library loads neither a package nor a session", async () => 
   expect(urls.length).toBeLessThan(35)
 })
 
-test("a program that uses a gateway loads no package", { tags: "long" }, async () => {
-  const urls = await modulesOf(`
+test(
+  "a program that uses a gateway loads only the parser of its events",
+  { tags: "long" },
+  async () => {
+    const urls = await modulesOf(`
     import { openSession } from ${moduleUrl("src/index.ts")}
     const session = await openSession({ cluster: { gateway: "http://127.0.0.1:9", secret: "x" } })
     if (session.status().cause !== "gateway_lost") throw new Error("not lost")
   `)
 
-  expect(urls.some((url) => url.endsWith("/remote/src/gateway/coordinator.ts"))).toBe(true)
-  expect(packagesOf(urls)).toEqual([])
-})
+    expect(urls.some((url) => url.endsWith("/remote/src/gateway/coordinator.ts"))).toBe(true)
+    expect(packagesOf(urls)).toEqual(["eventsource-parser"])
+  },
+)
 
 test("`quorate token` loads no package if it has a valid token", { tags: "long" }, async () => {
   const urls = await modulesOf(`await import(${moduleUrl("packages/cli/src/start.ts")})`)
