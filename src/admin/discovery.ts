@@ -1,6 +1,6 @@
 /**
  * Looks for a profile's other devices on behalf of its member, which may run in another process.
- * The member gets their addresses through files that the members on one machine leave for each other.
+ * The member gets their addresses through files that the members on one machine share.
  */
 
 import type { Ticket } from "../io/crypto/ticket.ts"

@@ -1,4 +1,4 @@
-/** Examines a profile without opening a session: what its store says, and whether its disk works. */
+/** Examines a profile without a session: what its store says, and whether its disk works. */
 
 import { randomBytes } from "node:crypto"
 import { closeSync, fsyncSync, openSync, unlinkSync, writeSync } from "node:fs"
@@ -23,7 +23,11 @@ export async function unlockFacts(directory: ProfileDirectory): Promise<() => Pr
   return () => inspectProfile(directory, key)
 }
 
-/** Writes, syncs and removes a small file. @throws the system's error on a full or read-only disk. */
+/**
+ * Writes, syncs and removes a small file.
+ *
+ * @throws the system's error on a full or read-only disk.
+ */
 export function tryWriting(directory: string): void {
   const path = join(directory, `doctor.${randomBytes(6).toString("hex")}`)
   const descriptor = openSync(path, "wx", 0o600)

@@ -212,7 +212,7 @@ export class Upstream {
       sendOnce({ token, refused: refused && { headers: headersOf(refused) } }).then(
         attemptOfMessage,
         (error: NoAnswer) => {
-          // Try again if the system's store may know the authority that signed the API's certificate.
+          // Try again if the system's store may know the API's certificate authority.
           // The TLS handshake failed, so no byte of the request has been sent.
           const mayHelp = error.wasIdle === true || addSystemAuthorities(error.cause)
           if (!mayRepeat() || !mayHelp) throw error
