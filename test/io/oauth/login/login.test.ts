@@ -298,6 +298,25 @@ test.for([
   }
 })
 
+// oauth4webapi 3.8.11 rejects both, so an update to it would lock these users out.
+test.each([
+  ["Latin-1", "latin1", "base64url"],
+  ["standard Base64", "utf8", "base64"],
+] as const)("a login accepts an ID token in %s", async (_, characters, alphabet) => {
+  const body: Record<string, unknown> = { ...(TOKENS.body as object) }
+  const at = await server([{ status: 200, body }])
+  const iat = Math.floor(Date.now() / 1_000)
+  // In standard Base64, three question marks in a row always give a slash.
+  const claims = { iss: at.server.issuer, sub: "zoë???", aud: "app", iat, exp: iat + 60 }
+  body["id_token"] = [{ alg: "RS256" }, claims, "x"]
+    .map((part) => Buffer.from(JSON.stringify(part), characters).toString(alphabet))
+    .join(".")
+
+  const { text } = await inBrowser(at)
+
+  expect(text).toContain('"refresh_token":"r"')
+})
+
 test("a browser login that asks for an ID token sends a nonce, and rejects the token of another login", async () => {
   const encoded = (part: object): string => Buffer.from(JSON.stringify(part)).toString("base64url")
   /**
