@@ -216,6 +216,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "m1 logs in, m0 meets a 502, m1 wakes after two hours, m0 meets a 407, two months pass",
   "the aborted request fails no call of the new login":
     "m1 logs in after a denial by the storage, m1 meets a lost response, m1 logs in, m1 needs a token at once",
+  "a committer answers the logout that settles what it owed":
+    "revokes previous, fast storage, undeclared policy, m0 meets a captive portal, m0 quits, m0 revokes and meets a 403 page",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

@@ -6,6 +6,11 @@
 import type { KnownProvider } from "../../../src/core/oauth/provider.ts"
 import type { TokenResponse } from "../../../src/core/oauth/types.ts"
 import type {
+  CommandArgument,
+  CommandName,
+  CommandReturnValue,
+} from "../../../src/core/ports/commands.ts"
+import type {
   ClusterStatus,
   CoordinatorEvent,
   Coordinator,
@@ -27,9 +32,26 @@ import type { World } from "../world/world.ts"
 import { Processes } from "./processes.ts"
 import { SimulatedStandbyStore } from "./standby-store.ts"
 
+/** Counts the commands that await their result, as the IPC server of a real committer does. */
+class CountingProxy extends PrimaryProxy {
+  openCommands = 0
+
+  override async run<C extends CommandName>(
+    command: C,
+    argument: CommandArgument<C>,
+  ): Promise<CommandReturnValue<C>> {
+    this.openCommands += 1
+    try {
+      return await super.run(command, argument)
+    } finally {
+      this.openCommands -= 1
+    }
+  }
+}
+
 interface Application {
   readonly clock: MemberClock
-  readonly shared: PrimaryProxy
+  readonly shared: CountingProxy
   readonly fallback: StandbySwitch
   readonly coordinator: Coordinator
   readonly session: ClusterSession
@@ -73,6 +95,7 @@ export class Device {
       ...options,
       adapt: (given) => options.adapt(this, given),
       newClock: () => this.#newClock(),
+      awaitsResult: () => (this.#application?.shared.openCommands ?? 0) > 0,
       disconnect: () => this.#application?.shared.disconnect(),
     })
   }
@@ -99,7 +122,7 @@ export class Device {
   async start(): Promise<void> {
     const { happened, loginRequests, options } = this.#options
     const clock = this.#newClock()
-    const shared = new PrimaryProxy(clock, () => this.#processes.applicationCloses())
+    const shared = new CountingProxy(clock, () => this.#processes.applicationCloses())
     const application = this.#options.providerOf(this)
     const primary = this.#processes.applicationStarts()
     if (primary !== null) shared.connect(primary)

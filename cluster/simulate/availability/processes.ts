@@ -27,6 +27,8 @@ export interface ProcessesOptions {
   readonly hasCommitter: boolean
   readonly adapt: AdaptOptions
   readonly newClock: () => MemberClock
+  /** True while the application waits for the result of a command. */
+  readonly awaitsResult: () => boolean
   /** The application has lost its primary process. */
   readonly disconnect: () => void
 }
@@ -103,7 +105,7 @@ export class Processes {
   }
 
   #open(role: CommitterRole): CommitterMember {
-    const { disconnect, member } = this.#options
+    const { awaitsResult, disconnect, member } = this.#options
     if (!member.running) this.#startMember(role)
     const primary = (): Coordinator => member.coordinator as Coordinator
     const close = async (): Promise<void> => {
@@ -117,6 +119,7 @@ export class Processes {
     return {
       coordinator: { status: () => primary().status(), used: () => primary().used(), close },
       clients: () => (this.#role !== null && this.#hasApplication ? 1 : 0),
+      isAnswering: () => this.#role !== null && awaitsResult(),
     }
   }
 
