@@ -218,6 +218,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "m1 logs in after a denial by the storage, m1 meets a lost response, m1 logs in, m1 needs a token at once",
   "a committer answers the logout that settles what it owed":
     "revokes previous, fast storage, undeclared policy, m0 meets a captive portal, m0 quits, m0 revokes and meets a 403 page",
+  "after a rejected takeover, the banner says that a login needs the quorum":
+    "three computers, m2 meets a 500 after the rotation, m0 loses power, m1 loses power, the storage fails, m2 accepts the first risk",
 }
 
 test.each(Object.entries(DAYS))("%s", { tags: "long" }, async (_, steps) => {

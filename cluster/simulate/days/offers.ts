@@ -56,7 +56,8 @@ async function retry(day: OrdinaryDay, device: Device): Promise<void> {
 
 /**
  * The user confirms the first or the last action with a warning. If the warning comes true, they
- * take what is offered next. This must end the wait. Then the absent devices return.
+ * take what is offered next. This must end the wait, unless only a login is left and the banner
+ * says that the quorum is missing. Then the absent devices return.
  */
 export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): Promise<void> {
   if ((await needToken(day, device)) !== null) return
@@ -75,8 +76,7 @@ export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): 
   const first = offers()
     .filter(({ warning }) => warning !== undefined)
     .at(at)
-  // The warning of a login may be that it needs the quorum first.
-  if (first === undefined || (first.type === "login" && excuses.includes(NO_QUORUM))) return
+  if (first === undefined) return
   day.count(`risks accepted for ${first.type}`)
   const { holder, inDoubtSince } = device.status()
   if (first.type === "take-over" && inDoubtSince !== null && holder !== device.member.id)
@@ -84,12 +84,21 @@ export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): 
   await day.endWith(async () => {
     const taken: string[] = []
     for (let next: StageAction | undefined = first; next && taken.length < 3; next = offers()[0]) {
+      if (next.type === "login" && asksForQuorum(day, device)) return allReturn(day, device)
       const code = await day.home.finish(press(day, device, next)).then(() => "", codeOf)
       taken.push(`${next.type} ${code}`.trim())
       if (await getsToken(day, device)) return allReturn(day, device)
     }
     return progress(`rule 8: ${device.name} still has no token after ${taken.join(" and ")}`)
   })
+}
+
+/** True if there is no quorum, and the banner says so. */
+function asksForQuorum(day: OrdinaryDay, device: Device): boolean {
+  const { reason, steps } = advise(day.screenOf(device).status)
+  const saysSo =
+    reason === "no_quorum" || steps.some((one) => one.type === "log-in" && one.needsQuorum)
+  return saysSo && day.excuses(device).includes(NO_QUORUM)
 }
 
 /**

@@ -412,6 +412,16 @@ test("a member without a quorum reports why its own attempt failed", () => {
   expect(stage(state(LOGIN), own)).toBe("ready")
 })
 
+test("a doubt is blamed on the quorum once a later outcome can't be committed", () => {
+  const doubt = state(LOGIN, lock(), report(2, DOUBT))
+  const alone = { ...expired, isCommitting: true, quorum: false }
+
+  expect(stage(doubt, alone)).toBe("connecting no_quorum")
+  expect(stage(doubt, { ...alone, isCommitting: false })).toBe("connecting in_doubt")
+  expect(stage(doubt, { ...alone, isElectingThroughStorage: true })).toBe("connecting in_doubt")
+  expect(stage(doubt, { ...alone, quorum: true })).toBe("connecting in_doubt")
+})
+
 test("a cause that only resembles a busy server's status is retried in silence", () => {
   for (const cause of ["http_4290", "a_http_503", "http_5xx", "http_50"]) {
     const of = { ...state(LOGIN), failures: 1, lastFailure: cause }
