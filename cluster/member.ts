@@ -57,6 +57,7 @@ function seenOf(status: ClusterStatus): MemberReport {
     expiresAtMs: status.expiresAt,
     nextAttemptAtMs: status.nextAttemptAt,
     isSafe: status.irreplaceable?.length === 0,
+    hasHybridKeys: status.hardened === true && status.withoutHybridKey === undefined,
     leader: nameOf(status.leader),
     holder: nameOf(status.holder),
     courier: status.courier,

@@ -154,6 +154,8 @@ export interface MemberReport {
   readonly nextAttemptAtMs: number | null
   /** True if no single device would stop the others if it vanished. */
   readonly isSafe: boolean
+  /** True once the cluster has hardened itself, and has the token keys that go with that. */
+  readonly hasHybridKeys?: boolean
   readonly leader: string | null
   readonly holder: string | null
   /** What sends this member's refreshes. */

@@ -45,6 +45,8 @@ test(
     onTestFinished(() => Promise.all(members.map((one) => one.close())).then(() => {}))
     const [laptop, desktop, server] = members as [Member, Member, Member]
     await Promise.all(members.map((one) => one.start()))
+    // With a witness, a login under the old keys is encrypted again, as the next generation.
+    await vi.waitFor(() => expect(laptop.seen?.hasHybridKeys).toBe(true))
     const minted = await as.mint()
     const secrets = [minted.access_token, minted.refresh_token]
     const { tokens } = readTokens({ ...minted })
