@@ -162,7 +162,9 @@ export async function connect(url: string): Promise<Page> {
         await pause(50)
       }
     },
-    open: async (url) => void (await say("Page.navigate", { url })),
+    open: async (url) => {
+      await say("Page.navigate", { url })
+    },
     picture: async () => {
       const { data } = await say("Page.captureScreenshot", { format: "png" })
       return Buffer.from(String(data), "base64")

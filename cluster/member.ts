@@ -187,7 +187,7 @@ process.on("message", (request: Request) => {
   perform(command).then(
     (value) => {
       tell({ type: "answer", id, value })
-      if (command.type === "close") process.disconnect()
+      if (command.type === "close") process.disconnect?.()
     },
     (error: unknown) => {
       const code = isQuorateError(error) ? error.code : "INTERNAL"

@@ -39,7 +39,7 @@ async function freezeProgram(directory: string): Promise<void> {
     minify: true,
     platform: "node",
     format: "esm",
-    target: "node22",
+    target: "node26",
     metafile: true,
     banner: {
       js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);',

@@ -8,9 +8,8 @@ node=$root/node_modules/.bin/node
 if . "$root/scripts/built.sh"; then exec "$node" "$root/dist/checkout/entry.cjs" "$@"; fi
 # An older Node of the system's own cannot even read the file that would say so.
 [ "$node" != node ] || node -e '
-  const [major, minor] = process.versions.node.split(".").map(Number)
-  if (major > 22 || (major === 22 && minor >= 19)) process.exit(0)
-  console.error(`quorate: quorate needs Node 22.19 or later, and this is ${process.versions.node}`)
+  if (parseInt(process.versions.node) >= 26) process.exit(0)
+  console.error(`quorate: quorate needs Node 26 or later, and this is ${process.versions.node}`)
   process.exit(2)
 ' || exit
 exec "$node" "$root/packages/cli/src/entry.ts" "$@"

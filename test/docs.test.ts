@@ -365,7 +365,7 @@ test("the manual's TypeScript compiles", () => {
     declaration: false,
     rewriteRelativeImportExtensions: false,
     allowImportingTsExtensions: true,
-    lib: ["es2023", "es2024.promise", "esnext.disposable", "dom"],
+    lib: ["es2025", "esnext.disposable", "dom"],
   }
   const settings = { extends: "../../../tsconfig.json", compilerOptions, include: [], files }
   write("tsconfig.json", JSON.stringify(settings))

@@ -7,7 +7,7 @@ jobs:
   full:
     runs-on: ubuntu-24.04
     # Ubuntu has no real packages of the browsers. The tests make networks and disks, which needs the privileges.
-    container: { image: "node:24-bookworm", options: --privileged --init }
+    container: { image: "node:26-bookworm", options: --privileged --init }
     timeout-minutes: 240
     steps:
       # The tests against older releases build them from the history.
@@ -29,7 +29,7 @@ jobs:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci
       # A repeated run keeps its ID, and so its seeds.
       - run: npm run search -- --label "$GITHUB_RUN_ID"

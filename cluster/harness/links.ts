@@ -63,6 +63,8 @@ export async function startLinks(names: readonly string[]): Promise<Links> {
     of,
     cut: (name) => of(name).forEach(({ proxy }) => proxy.cut()),
     heal: (name) => of(name).forEach(({ proxy }) => proxy.heal()),
-    close: async () => void (await Promise.all(links.map(({ proxy }) => proxy.close()))),
+    close: async () => {
+      await Promise.all(links.map(({ proxy }) => proxy.close()))
+    },
   }
 }

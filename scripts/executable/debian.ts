@@ -58,13 +58,13 @@ export const BEFORE_REMOVAL = `#!/bin/sh
 [ "$1" != remove ] || start-stop-daemon --stop --quiet --oknodo --retry TERM/15 --exec /usr/bin/quorate || true
 `
 
-/** Node 24 needs the C library of Debian 10 or later, and libstdc++. */
+/** Node 26 needs the C library of Debian 10 or later, libstdc++ and libatomic. */
 const control = (architecture: string, kilobytes: number): string => `Package: quorate
 Version: ${packageJson.version}
 Architecture: ${architecture}
 Maintainer: the quorate project <quorate@example.invalid>
 Installed-Size: ${kilobytes}
-Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1
+Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libatomic1, libgcc-s1 | libgcc1
 Section: net
 Priority: optional
 Description: several programs and devices share one OAuth login

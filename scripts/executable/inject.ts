@@ -4,14 +4,8 @@
  */
 
 import { execFileSync } from "node:child_process"
-import { chmodSync, copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs"
-import { dirname, join } from "node:path"
-
-import { ROOT } from "../../cluster/programs.ts"
-
-const POSTJECT = join(ROOT, "node_modules/postject/dist/cli.js")
-/** Node looks for this text to learn that it has an application inside. */
-const FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2"
+import { mkdirSync, rmSync, writeFileSync } from "node:fs"
+import { dirname, join, resolve } from "node:path"
 
 export interface Contents {
   /** The program that `bareNode` has made. */
@@ -21,10 +15,7 @@ export interface Contents {
   readonly assets: Readonly<Record<string, string>>
 }
 
-/**
- * Prints nothing: `postject` warns about sections of Node that have no name. An error contains what
- * the program said.
- */
+/** Prints nothing. An error contains what the program said. */
 const run = (program: string, args: readonly string[], cwd: string = "."): void =>
   void execFileSync(program, args, { cwd, stdio: "pipe" })
 
@@ -35,7 +26,8 @@ export function makeExecutable(out: string, { assets, mainScript, node }: Conten
   const config = {
     // This path stays readable in the executable, so it is a relative one.
     main: "quorate.js",
-    output: "blob",
+    executable: resolve(node),
+    output: resolve(out),
     disableExperimentalSEAWarning: true,
     // A process that mostly waits makes few new objects. V8 would keep up to 32 MB for them.
     execArgv: ["--max-semi-space-size=1"],
@@ -44,16 +36,10 @@ export function makeExecutable(out: string, { assets, mainScript, node }: Conten
     assets,
   }
   writeFileSync(join(work, "config.json"), JSON.stringify(config))
-  run(process.execPath, ["--experimental-sea-config", "config.json"], work)
   // A program of the last build may still run.
   rmSync(out, { force: true })
-  copyFileSync(node, out)
-  chmodSync(out, 0o755)
-  const isMac = process.platform === "darwin"
-  const segment = isMac ? ["--macho-segment-name", "NODE_SEA"] : []
-  const blob = [out, "NODE_SEA_BLOB", join(work, "blob")]
-  run(process.execPath, [POSTJECT, ...blob, "--sentinel-fuse", FUSE, ...segment])
+  run(process.execPath, ["--build-sea", "config.json"], work)
   // macOS runs no program without a signature. This one names no developer.
-  if (isMac) run("codesign", ["--sign", "-", out])
+  if (process.platform === "darwin") run("codesign", ["--sign", "-", out])
   rmSync(work, { recursive: true })
 }

@@ -20,7 +20,7 @@ const SHARED = {
   charset: "ascii",
   legalComments: "none",
   platform: "node",
-  target: "node24",
+  target: "node26",
   format: "cjs",
   outdir: "/",
   // These packages are optional and have native code.

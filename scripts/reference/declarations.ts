@@ -65,7 +65,7 @@ export function findDeclarations(name: string, file: string): readonly Declarati
       if (specifier.type === "ImportSpecifier" && specifier.local.name === name)
         return findDeclarations(nameOf(specifier.imported), from)
       if (specifier.type === "ExportSpecifier" && nameOf(specifier.exported) === name)
-        return findDeclarations(specifier.local.name, from)
+        return findDeclarations(nameOf(specifier.local), from)
     }
   }
   return starExportsOf(file).flatMap((other) => findDeclarations(name, other))

@@ -26,9 +26,9 @@ export function membersOf({ file, node }: Declaration): readonly Member[] {
 
 /** Returns the members of a base such as `Other`, `Partial<Other>` or `Omit<Other, "x" | "y">`. */
 function inheritedFrom(file: string, base: Node | undefined): readonly Member[] {
-  if (base?.type !== "TSExpressionWithTypeArguments" && base?.type !== "TSTypeReference") return []
+  if (base?.type !== "TSInterfaceHeritage" && base?.type !== "TSTypeReference") return []
   const name = nameOf("typeName" in base ? base.typeName : base.expression)
-  const [whole, keys] = base.typeParameters?.params ?? []
+  const [whole, keys] = base.typeArguments?.params ?? []
   if (name === "Partial") {
     return inheritedFrom(file, whole).map((one) => ({
       ...one,

@@ -19,7 +19,9 @@ test("each account has its own token, and two processes need only one refresh fo
   const { provider, server } = await startServer()
   const options = { cluster: { redis: redis.url }, key: "env:OLD_KEY", provider } as const
   const [one, other] = [await openAccounts(options), await openAccounts(options)]
-  onTestFinished(async () => void (await Promise.all([one.close(), other.close()])))
+  onTestFinished(async () => {
+    await Promise.all([one.close(), other.close()])
+  })
   for (const name of ["ada", "bob"]) await (await one.open(name)).login(await server.mint())
 
   const ada = await one.getToken("ada", { mode: "force" })

@@ -116,11 +116,9 @@ test("two machines with rclone share a login through 200 refreshes, kills, a sus
     () => laptop.kill(),
     () => desk.kill(),
     () => laptop.freeze(10_000),
-    async () =>
-      void (await desk.machine.run(
-        ["login", "--import", "-"],
-        JSON.stringify(await server.mint()),
-      )),
+    async () => {
+      await desk.machine.run(["login", "--import", "-"], JSON.stringify(await server.mint()))
+    },
     () => desk.kill(),
     () => laptop.kill(),
   ]

@@ -65,10 +65,10 @@ export const COMPLETE: Readonly<Record<string, Respond>> = {
   ),
   "one byte at a time": (socket, json) => {
     const text = sized(json, "via: a,\r\n b\r\n")
-    const write = (at: number): void =>
-      void (at < text.length
-        ? socket.write(text[at]!, () => setImmediate(write, at + 1))
-        : socket.end())
+    const write = (at: number): void => {
+      if (at < text.length) socket.write(text[at]!, () => setImmediate(write, at + 1))
+      else socket.end()
+    }
     socket.setNoDelay()
     write(0)
   },

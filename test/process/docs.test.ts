@@ -184,7 +184,9 @@ test("the manual shows what `doctor` and `up` print", async () => {
   one.hasOwnProcesses = true
   one.environment = { PATH: one.directory }
   await one.loggedInWith("--scope", "openid", "--listen", "127.0.0.1:0")
-  onTestFinished(async () => void (await one.run("down")))
+  onTestFinished(async () => {
+    await one.run("down")
+  })
   const outputs = {
     doctor: await one.run("doctor"),
     up: await one.run("up"),
@@ -309,7 +311,9 @@ test("the tutorial leads two computers from the first login to uninstalling", as
   const run = (device: string, ...args: string[]) =>
     one.runWithInput(ticket, ...args, "--profile", join(one.directory, device))
   for (const device of ["desk", "laptop"])
-    onTestFinished(async () => void (await run(device, "down")))
+    onTestFinished(async () => {
+      await run(device, "down")
+    })
   const unwrapped = (text: string) => text.replaceAll(/\s+/g, " ")
 
   const steps = transcriptOf(TUTORIAL)

@@ -17,6 +17,7 @@ import { expect, onTestFinished, test } from "vitest"
 
 import { BEHIND_PROXY, selfSigned } from "../../packages/gateway/test/certificate.ts"
 import { builtModules } from "../../scripts/token-file.ts"
+import { EMBEDDED_NODE } from "../../src/io/machine/node-version.ts"
 import { directory } from "../session/profiles.ts"
 import { installed } from "./registry.ts"
 
@@ -24,7 +25,7 @@ const README = readFileSync(
   join(import.meta.dirname, "../../packages/refresh-once/README.md"),
   "utf8",
 )
-const [, node, bun, deno] = /Node (\d+), Bun ([\d.]+) and Deno ([\d.]+)/.exec(README) ?? []
+const [, bun, deno] = /Bun ([\d.]+) and Deno ([\d.]+)/.exec(README) ?? []
 const PROGRAM = `
   import process from "node:process"
   import { refreshFile } from "./file.js"
@@ -39,7 +40,13 @@ async function portOf(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-test.for([`node@${node}`, `bun@${bun}.0`, `deno@${deno}.0`, "deno@2.5.6", "deno@2.7.13"])(
+test.for([
+  `node@${EMBEDDED_NODE}.0`,
+  `bun@${bun}.0`,
+  `deno@${deno}.0`,
+  "deno@2.5.6",
+  "deno@2.7.13",
+])(
   "%s refreshes a file through the proxy in its options, with and without the sender",
   async (runtime, { skip }) => {
     const [home, cwd] = [directory(), directory()]

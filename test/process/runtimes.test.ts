@@ -1,16 +1,17 @@
 // @module-tag full
 
-// Runs the packed package on the oldest Node that it allows, on newer ones, on Bun, and with
-// only the algorithms of Electron. The runtimes come from the npm registry.
+// Runs the packed package on the oldest Node that it allows, on the Node of editors, on Bun, and
+// with only the algorithms of Electron. The runtimes come from the npm registry.
 
-import { execFileSync, spawnSync } from "node:child_process"
-import { globSync, mkdtempSync, readFileSync } from "node:fs"
+import { execFile, execFileSync, spawnSync } from "node:child_process"
+import { globSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { promisify } from "node:util"
 
 import { beforeAll, beforeEach, describe, expect, test, vi } from "vitest"
 
-import packageJson from "../../package.json" with { type: "json" }
+import { EMBEDDED_NODE, REQUIRED_NODE } from "../../src/io/machine/node-version.ts"
 import { type Lab, lab } from "./cli/quorate.ts"
 import { application } from "./packed.ts"
 import { installed } from "./registry.ts"
@@ -18,7 +19,6 @@ import { letAnswer, HOLD_ANSWERS } from "./session/programs.ts"
 import { removeFolder } from "../helpers/folders.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
-const OLDEST = `${packageJson.engines.node.replace(">=", "")}.0`
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-runtimes-"))
 const command = join(directory, "application/node_modules/quorate/dist/lib/entry.cjs")
@@ -27,7 +27,7 @@ beforeAll(() => {
   return () => removeFolder(directory)
 })
 
-const RUNTIMES = [`node@${OLDEST}`, "node@22", "node@24.11.1", "bun@1.5.0"]
+const RUNTIMES = [`node@${REQUIRED_NODE}.0.0`, "bun@1.5.0"]
 
 /**
  * Installs a runtime as a package. @returns its executable, or null if the registry cannot be
@@ -161,7 +161,39 @@ describe.each(RUNTIMES)("%s", (runtime) => {
   })
 })
 
-test.for(["node@22.18.0", "node@20"])(
+test("on the Node of an editor, sessions pair and share a refresh, but the command refuses", async ({
+  skip,
+}) => {
+  const executable = executableOf(`node@${EMBEDDED_NODE}.0`)
+  skip(executable === null, "the npm registry is not reached")
+  const one = await lab()
+  const provider = { issuer: one.server.issuer, clientId: one.server.clientId }
+  const program = `
+    import { text } from "node:stream/consumers"
+    import { openSession } from "quorate"
+    const own = { key: "file", cluster: { listen: ["127.0.0.1:0"] } }
+    const desk = await openSession({ ...own, profile: "desk", provider: ${JSON.stringify(provider)} })
+    await desk.login(JSON.parse(await text(process.stdin)))
+    const { ticket } = await desk.invite()
+    const laptop = await openSession({ ...own, profile: "laptop", ticket })
+    const { accessToken } = await laptop.getToken()
+    const renewed = await laptop.getToken({ rejected: accessToken })
+    const shared = await desk.getToken({ rejected: accessToken })
+    console.log(renewed.source, shared.accessToken === renewed.accessToken, laptop.status().courier)
+    await laptop.close()
+    await desk.close()`
+  const cwd = mkdtempSync(join(directory, "application/own-"))
+  writeFileSync(join(cwd, "main.mjs"), program)
+
+  const running = promisify(execFile)(executable ?? "", ["main.mjs"], { cwd })
+  running.child.stdin?.end(JSON.stringify(await one.server.mint()))
+
+  expect(await running).toEqual({ stdout: "refresh true detached\n", stderr: "" })
+  expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+  expect(spawnSync(executable ?? "", [command, "token"]).status).toBe(2)
+})
+
+test.for(["node@24.10.0", "node@20"])(
   "%s is rejected with a clear message, by the command and by the library",
   (runtime, { skip }) => {
     const executable = executableOf(runtime)

@@ -29,7 +29,9 @@ test.each([
   const { accessToken, as, profile, ...sessions } = await revoked()
   const { client, primary } = sessions
   const events: (Token | null)[] = []
-  client.subscribe((event) => void (event.type === "token" && events.push(event.token)))
+  client.subscribe((event) => {
+    if (event.type === "token") events.push(event.token)
+  })
   if (when === "after") await codeOf(sessions[who].getToken({ mode: "force" }))
   expect(sessions[who].status().stage === "relogin").toBe(when === "after")
   // Nobody has rejected it, so it may still work.

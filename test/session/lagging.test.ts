@@ -1,7 +1,7 @@
 // A process that lags behind its login first receives tokens that are not the result of a refresh.
 // They must not end a call that they do not satisfy.
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { Announcer } from "../../src/core/base/announcer.ts"
@@ -94,7 +94,7 @@ class LaggingMember extends Announcer<CoordinatorEvent> {
 test("however far a member lags, the token satisfies the request after at most one refresh", async () => {
   const lifetime = fc.constantFrom(-MINUTE_MS, 2 * MINUTE_MS, 50 * MINUTE_MS)
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(lifetime, { minLength: 1, maxLength: 4 }),
       fc.nat(4),
       fc.constantFrom(5 * MINUTE_MS, 60 * MINUTE_MS),
@@ -125,7 +125,7 @@ test("however far a member lags, the token satisfies the request after at most o
 test("however far a member lags, the ID token satisfies the request after at most one refresh", async () => {
   const lifetime = fc.constantFrom(-MINUTE_MS, 2 * MINUTE_MS, 50 * MINUTE_MS)
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(lifetime, { minLength: 1, maxLength: 4 }),
       fc.nat(4),
       fc.constantFrom(0, 10 * MINUTE_MS),

@@ -71,7 +71,9 @@ test.each([
   const [rejected, kept] = [await session.getToken(dead), await session.getToken(other)]
   const events: unknown[] = []
   for (const target of [dead, other])
-    session.for(target).subscribe(({ type }) => void (type === "token" && events.push(target)))
+    session.for(target).subscribe(({ type }) => {
+      if (type === "token") events.push(target)
+    })
   await fetch(as.revocationEndpoint, {
     method: "POST",
     body: new URLSearchParams({ client_id: as.clientId, token: rejected.accessToken }),

@@ -3,6 +3,6 @@
  * machine.
  */
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 
 fc.configureGlobal({ seed: 1 })

@@ -16,7 +16,9 @@ async function withSlowStorage(callMs: number, seed: number): Promise<Household>
     invited: ["full", "full"],
     hasStorageWitness: true,
     seed,
-    prepare: ({ storage }) => void (storage && (storage.wantsVote = ({ at }) => at >= 2)),
+    prepare: ({ storage }) => {
+      if (storage) storage.wantsVote = ({ at }) => at >= 2
+    },
   })
   await home.getToken(0, { mode: "force" })
   await home.runFor(5_000)

@@ -1,6 +1,6 @@
 /** The model behind the demonstration's page, and what the page derives from it. */
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { Events } from "../../cluster/demo/web/events.ts"
@@ -227,7 +227,7 @@ test("each refresh of the server is one event, timed until a member has its toke
   expect(events.refreshes.map(({ ms }) => ms)).toEqual([40, 50])
 })
 
-test("in any state, the headline is complete, and names only buttons that work", () => {
+test("in any state, the headline is complete, and names only buttons that work", async () => {
   const member = fc.record({
     harm: fc.constantFrom(null, null, null, "killed", "cut", "frozen", "starting"),
     role: fc.constantFrom("follower", "follower", "leader", "candidate"),
@@ -256,5 +256,5 @@ test("in any state, the headline is complete, and names only buttons that work",
     }
   })
 
-  fc.assert(check, { numRuns: 500 })
+  await fc.assert(check, { numRuns: 500 })
 })

@@ -19,7 +19,10 @@ async function userOf(folder: string, env = process.env) {
   const source = `fs.openSync("file", "w"); console.log(); setInterval(() => {}, 1000)`
   const child = spawn(process.execPath, ["-e", source], { cwd: folder, env, detached: true })
   const ended = once(child, "exit")
-  onTestFinished(async () => void (child.kill("SIGKILL"), await ended))
+  onTestFinished(async () => {
+    child.kill("SIGKILL")
+    await ended
+  })
   await once(child.stdout, "data")
   return { child, ended }
 }

@@ -116,7 +116,10 @@ class StandbyStory {
     // Only a demand wakes an idle cluster, so that the status shows whether there is a quorum.
     await this.#needToken(device, true)
     const isLoggedOut = device.application.shared.token() === null
-    if (kind === "standby" && !isLoggedOut) return void (await home.logInStandby(device))
+    if (kind === "standby" && !isLoggedOut) {
+      await home.logInStandby(device)
+      return
+    }
     if (!device.status().quorum) return kind === "shared" ? undefined : this.#logInAlone(device)
     this.steps.push(`a new login, ${kind}`)
     if (kind === "after a logout") await this.#logOut(device)

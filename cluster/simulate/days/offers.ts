@@ -132,7 +132,9 @@ function press(
   const { session } = device.application
   const { members = [], type } = action
   let login: Promise<unknown> | undefined
-  const ended = async (): Promise<void> => void (await login?.catch(codeOf))
+  const ended = async (): Promise<void> => {
+    await login?.catch(codeOf)
+  }
   home.userAuthorizes = () => {
     const minted = home.world.server.mint(home.nowMs)
     judge.loginRequested(device.name, minted.refreshToken)()

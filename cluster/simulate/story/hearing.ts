@@ -104,7 +104,9 @@ export class Hearing {
     }
     const begin = (): void => {
       ask()
-      coordinator?.subscribe(({ type }) => void ((type === "token" || type === "status") && ask()))
+      coordinator?.subscribe(({ type }) => {
+        if (type === "token" || type === "status") ask()
+      })
     }
     // The start continues in promises, and the story may run the next event before they settle.
     queueMicrotask(() => scheduler.schedule(scheduler.nowMs + 1, begin))

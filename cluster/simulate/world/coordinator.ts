@@ -46,8 +46,9 @@ export function commandMethods(coordinator: Pick<MemberCoordinator, "run">): Com
     leaveTicket: (lifetimeMs) => coordinator.run("leave-ticket", { lifetimeMs }),
     renounce: () => coordinator.run("renounce", {}),
     leave: () => coordinator.run("leave", {}),
-    remove: async (member, holderIsGone) =>
-      void (await coordinator.run("remove", { member, holderIsGone })),
+    remove: async (member, holderIsGone) => {
+      await coordinator.run("remove", { member, holderIsGone })
+    },
     revoke: () => coordinator.run("revoke", {}),
   }
 }

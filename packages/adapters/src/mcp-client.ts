@@ -19,6 +19,8 @@ export function authProvider(session: Pick<Session, "getToken">): AuthProvider {
   const given = new GivenTokens((options) => session.getToken(options))
   return {
     token: async () => plainToken(await given.token()).accessToken,
-    onUnauthorized: async () => void (await given.replace()),
+    onUnauthorized: async () => {
+      await given.replace()
+    },
   }
 }

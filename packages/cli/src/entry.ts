@@ -6,7 +6,11 @@
  * the time.
  */
 
-import { INSTALL_NODE_HINT, nodeVersionProblem } from "#internal/io/machine/node-version"
+import {
+  INSTALL_NODE_HINT,
+  nodeVersionProblem,
+  REQUIRED_NODE,
+} from "#internal/io/machine/node-version"
 
 // Other users can read the arguments of a process. A ticket or token among them gives access to the
 // login, so such arguments are overwritten before anything else is loaded. Other arguments stay,
@@ -17,7 +21,7 @@ if (process.argv.some((word) => /^(?:(?:join|up|witness)$|--rejected)/.test(word
 /** How long the process may go on after its command has ended, in ms. */
 const LAST_MS = 3_000
 
-const problem = nodeVersionProblem()
+const problem = nodeVersionProblem(REQUIRED_NODE)
 if (problem !== null) {
   process.stderr.write(
     `quorate: ${problem}\nhint: ${INSTALL_NODE_HINT}, or the quorate executable, which needs no Node\n`,

@@ -4,7 +4,7 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { planFileChange } from "../src/commands/gateway/planned-change.ts"
@@ -96,13 +96,13 @@ const OTHERS = fc.array(OTHER, { maxLength: 2 })
 
 test.for(Object.entries(FORMATS))(
   "`adopt` and `release` leave the other entries of %s as they were",
-  ([name, format]) => {
+  async ([name, format]) => {
     const file = join(directory(), "settings")
     const url = name === "rclone's INI" ? fc.oneof(SERVER_URL, fc.constant("")) : SERVER_URL
     const ways = fc.record({ isNoted: fc.boolean(), logsIn: fc.boolean() })
     const [at, tokenUrlAt] = format.places("mine")
 
-    fc.assert(
+    await fc.assert(
       fc.property(OTHERS, OTHERS, url, ways, (above, below, own, { isNoted, logsIn }) => {
         const others = [...above, ...below].map((other, n) =>
           format.entry({

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { parseEnv } from "node:util"
 
 import { parse as parseDotenv } from "dotenv"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { planLoginRelease } from "../src/commands/gateway/released-file.ts"
@@ -60,24 +60,27 @@ const CHARACTER = fc.oneof(
 const TOKEN = fc.string({ unit: CHARACTER, minLength: 1, maxLength: 6 })
 const LINE = fc.constantFrom("TOKEN=@", "export TOKEN=@", "TOKEN='@'", 'TOKEN="@"', "TOKEN=@ # a")
 
-test.runIf(isPosix)("sh, Node and dotenv read any token whole, unless `release` warns", () => {
-  const folder = directory()
-  const files = fc
-    .sample(fc.tuple(LINE, TOKEN), { numRuns: 300, seed: 1 })
-    .flatMap(([line, token], number) => {
-      const file = join(folder, `${number}.env`)
-      const { after, quoting } = released(file, `A=1\n${line}\nB='2'\n`, "old", token)
-      writeFileSync(file, after)
-      return quoting === "unsuited" ? [] : [{ file, token }]
-    })
+test.runIf(isPosix)(
+  "sh, Node and dotenv read any token whole, unless `release` warns",
+  async () => {
+    const folder = directory()
+    const files = (await fc.sample(fc.tuple(LINE, TOKEN), { numRuns: 300, seed: 1 })).flatMap(
+      ([line, token], number) => {
+        const file = join(folder, `${number}.env`)
+        const { after, quoting } = released(file, `A=1\n${line}\nB='2'\n`, "old", token)
+        writeFileSync(file, after)
+        return quoting === "unsuited" ? [] : [{ file, token }]
+      },
+    )
 
-  const script = `for file do . "$file"; printf '%s\\n' "$TOKEN"; done`
-  const words = ["-c", script, "sh", ...files.map(({ file }) => file)]
-  const bySh = execFileSync("sh", words, { cwd: folder, encoding: "utf8" }).split("\n")
+    const script = `for file do . "$file"; printf '%s\\n' "$TOKEN"; done`
+    const words = ["-c", script, "sh", ...files.map(({ file }) => file)]
+    const bySh = execFileSync("sh", words, { cwd: folder, encoding: "utf8" }).split("\n")
 
-  expect(files.length).toBeGreaterThan(250)
-  for (const [number, { file, token }] of files.entries()) {
-    const [text, whole] = [readFileSync(file, "utf8"), { A: "1", TOKEN: token, B: "2" }]
-    expect([bySh[number], parseEnv(text), parseDotenv(text)], text).toEqual([token, whole, whole])
-  }
-})
+    expect(files.length).toBeGreaterThan(250)
+    for (const [number, { file, token }] of files.entries()) {
+      const [text, whole] = [readFileSync(file, "utf8"), { A: "1", TOKEN: token, B: "2" }]
+      expect([bySh[number], parseEnv(text), parseDotenv(text)], text).toEqual([token, whole, whole])
+    }
+  },
+)

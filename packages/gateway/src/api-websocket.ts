@@ -64,7 +64,9 @@ export async function proxyWebSocketToApi(
   feed.add({
     permit,
     socket: request.socket as Socket,
-    tell: () => void ((tokens.hasLoginEnded || session.status().epoch !== epoch) && end()),
+    tell: () => {
+      if (tokens.hasLoginEnded || session.status().epoch !== epoch) end()
+    },
     end,
   })
 }

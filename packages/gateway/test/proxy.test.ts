@@ -323,7 +323,9 @@ test("the gateway's proxy streams bodies of any size both ways, until the API en
   const heard = await new Promise((resolve, reject) => {
     const headers = { authorization: `Bearer ${one.secret}`, "transfer-encoding": "chunked" }
     const sent = request(`${one.gateway.url}/upstream/x`, { method: "POST", headers })
-    const more = (error?: Error | null): void => void (error ?? sent.write(part, more))
+    const more = (error?: Error | null): void => {
+      if (!error) sent.write(part, more)
+    }
     sent.once("response", (answer) => {
       void textOf(answer).then((text) => resolve([answer.statusCode, text]), reject)
     })

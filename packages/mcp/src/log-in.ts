@@ -275,7 +275,8 @@ async function atFreePort(
 ): Promise<void> {
   for (const [at, redirectUri] of uris.entries()) {
     try {
-      return void (await login({ ...options, redirectUri }))
+      await login({ ...options, redirectUri })
+      return
     } catch (error) {
       const isTaken = isQuorateError(error) && error.code === "CANNOT_LISTEN"
       if (!isTaken || at === uris.length - 1) throw error

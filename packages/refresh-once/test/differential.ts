@@ -10,7 +10,7 @@ import type { AddressInfo } from "node:net"
 import { text } from "node:stream/consumers"
 import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib"
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, onTestFinished } from "vitest"
 
 const BODIES = [
@@ -176,7 +176,7 @@ export async function perform(send: typeof fetch, origin: string, given: Case): 
 export async function compare(plain: Caller, wrapped: Caller, numRuns: number): Promise<void> {
   const run = await servers()
   await fc.assert(
-    fc.asyncProperty(cases, async (generated) => {
+    fc.property(cases, async (generated) => {
       const given = { ...generated, token: randomUUID() }
       expect(await run(wrapped, given)).toEqual(await run(plain, given))
     }),

@@ -213,7 +213,8 @@ test.for([
   else own.mockResolvedValueOnce(Response.json({}, { headers }))
 
   vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 100 * 86_400_000 })
-  await Promise.allSettled([refresh(await start({}, own), "another login")])
+  const later = await start({}, own)
+  await Promise.allSettled([refresh(later, "another login")])
   vi.useRealTimers()
 
   expect(await refresh(await start())).toMatchObject({ status: 200 })

@@ -116,7 +116,10 @@ export function refreshConcurrency(options: RefreshConcurrencyOptions): RefreshC
     metadata: { refresh_concurrency_supported: true },
     async middleware(context, next) {
       const request = await requestOf(context, path)
-      if (request === null) return void (await next())
+      if (request === null) {
+        await next()
+        return
+      }
       const earlier = await stored(request)
       const check = (): Promise<unknown> => units.collect(next, request.refreshToken)
       if (earlier && (await again(context, request, earlier, check))) return

@@ -88,8 +88,6 @@ function writeDraft(path: string, { gid, mode, uid }: Stats, text: Uint8Array): 
   // Remove what `cp` has left. If the disk is full, that is a part of the file.
   else rmSync(draft, { force: true })
   writeFileSync(draft, text, { mode: 0o600, flag: hasList ? "w" : "wx" })
-  // Sync the file in a separate step. `quorate/file` also runs in Node 18, which ignores the option
-  // `flush` of `writeFileSync`.
   fsyncPath(draft, "r+")
   if (isPosix && !hasList) chownSync(draft, uid, gid)
   chmodSync(draft, mode)

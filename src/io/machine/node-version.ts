@@ -3,18 +3,25 @@
  * with a stack trace instead of a sentence.
  */
 
+/** The same version as `engines` in package.json. */
+export const REQUIRED_NODE = "26"
+
 /**
- * The same version as `engines` in package.json. The tests also run the package with this version.
+ * The oldest Node on which the library runs inside another program. An extension can't choose its
+ * Node, and VS Code and Electron 40 to 45 bring Node 24.
  */
-const OLDEST = "22.19"
+export const EMBEDDED_NODE = "24.11"
 
 /** npm's package `node` is no remedy, because its newest versions lack binaries for some systems. */
 export const INSTALL_NODE_HINT = "install a newer one from nodejs.org"
 
-/** Returns what to tell the user if Node is too old, otherwise null. */
-export function nodeVersionProblem(version: string = process.versions.node): string | null {
+/** Returns what to tell the user if Node is older than `oldest`, otherwise null. */
+export function nodeVersionProblem(
+  oldest: string,
+  version: string = process.versions.node,
+): string | null {
   const [major = 0, minor = 0] = version.split(".").map(Number)
-  const [oldestMajor = 0, oldestMinor = 0] = OLDEST.split(".").map(Number)
+  const [oldestMajor = 0, oldestMinor = 0] = oldest.split(".").map(Number)
   const isOld = major < oldestMajor || (major === oldestMajor && minor < oldestMinor)
-  return isOld ? `quorate needs Node ${OLDEST} or later, and this is ${version}` : null
+  return isOld ? `quorate needs Node ${oldest} or later, and this is ${version}` : null
 }

@@ -88,7 +88,9 @@ class Attempt {
     this.#usesProxy = proxy !== null && target.secure
     const early = ahead === undefined ? null : takeEarlyConnection(ahead, target)
     // These phases say that nothing was sent, so no late event of a socket may return to them.
-    const enter = (phase: ExchangePhase): void => void (this.#connected || (this.#phase = phase))
+    const enter = (phase: ExchangePhase): void => {
+      if (!this.#connected) this.#phase = phase
+    }
     const onSocket = (socket: Socket): void => {
       enter(target.secure && socket === early && !socket.connecting ? "tls" : "connect")
       if (target.secure) socket.once("connect", () => enter("tls"))

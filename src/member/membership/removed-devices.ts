@@ -90,7 +90,10 @@ export class RemovedDevices {
       findMemberWithSameKey(before, this.#options.self) === undefined
         ? []
         : before.members.filter(({ id }) => findMemberWithSameKey(state, id) === undefined)
-    if (gone.length === 0) return void (before.pair !== state.pair && this.#call())
+    if (gone.length === 0) {
+      if (before.pair !== state.pair) this.#call()
+      return
+    }
     const { addressBook, clock } = this.#options
     const added = gone
       .filter(({ id }) => !isStorageWitness(id))

@@ -388,7 +388,7 @@ export class RefreshWorkerProcess {
     }
     const reader = new PipeReader<FromRefreshWorker>()
     pipe.on("error", over).on("close", over)
-    pipe.on("data", (chunk) => {
+    pipe.on("data", (chunk: Buffer) => {
       try {
         for (const message of reader.push(chunk)) {
           if (message.type === "ready") isReady((this.#isReady = true))

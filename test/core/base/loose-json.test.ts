@@ -1,11 +1,11 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { parseLooseJson } from "../../../src/core/base/loose-json.ts"
 import { CHARACTER } from "../../helpers/character.ts"
 
-test("loose JSON is read like JSON, even with a comma after the last item", () => {
-  fc.assert(
+test("loose JSON is read like JSON, even with a comma after the last item", async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ stringUnit: CHARACTER }), (value) => {
       const text = JSON.stringify({ value }, null, 2)
       const commas = text.replaceAll(/(?<=[\]}"\w])(?=\n\s*[\]}])/g, ",")

@@ -1,6 +1,6 @@
 /** Properties that hold for every response, even for those that no server would give. */
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 import { findError } from "../../../src/core/oauth/answers/dialects.ts"
 import { classify } from "../../../src/core/oauth/answers/outcome.ts"
@@ -108,8 +108,8 @@ function isSound(outcome: Outcome): boolean {
   }
 }
 
-test("every response is classified, with a cause from a fixed vocabulary", () => {
-  fc.assert(
+test("every response is classified, with a cause from a fixed vocabulary", async () => {
+  await fc.assert(
     fc.property(exchange, strict, (given, verdict) => {
       const outcome = classify(given, verdict)
 
@@ -121,8 +121,8 @@ test("every response is classified, with a cause from a fixed vocabulary", () =>
 
 const TOKEN = fc.string({ unit: CHARACTER, minLength: 1, maxLength: 40 })
 
-test("a refresh token is recovered from a JSON text that is cut anywhere after it", () => {
-  fc.assert(
+test("a refresh token is recovered from a JSON text that is cut anywhere after it", async () => {
+  await fc.assert(
     fc.property(
       TOKEN,
       fc.dictionary(fc.string({ maxLength: 8 }), fc.jsonValue({ maxDepth: 2 }), { maxKeys: 3 }),
@@ -149,8 +149,8 @@ test("a refresh token is recovered from a JSON text that is cut anywhere after i
   )
 })
 
-test("a refresh token that was cut off is never taken for a whole one", () => {
-  fc.assert(
+test("a refresh token that was cut off is never taken for a whole one", async () => {
+  await fc.assert(
     fc.property(TOKEN, fc.nat(), (token, cut) => {
       const text = JSON.stringify({ access_token: "AT1", refresh_token: token })
       const open = text.slice(0, text.length - 2 - (cut % token.length))
@@ -183,14 +183,14 @@ test("a token is found in front of a string that is too long to be one", () => {
   expect(salvageFields(text)).toEqual({ refresh_token: "next" })
 })
 
-test("UTF-8 is decoded as TextDecoder does", () => {
-  fc.assert(
+test("UTF-8 is decoded as TextDecoder does", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: CHARACTER }), (text) => {
       const bytes = new TextEncoder().encode(text)
       expect(decodeUtf8(bytes)).toBe(new TextDecoder().decode(bytes))
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       expect(typeof decodeUtf8(bytes)).toBe("string")
     }),
@@ -212,8 +212,8 @@ test("invalid UTF-8 becomes replacement characters", () => {
   }
 })
 
-test("base64url is decoded, and any other text is rejected", () => {
-  fc.assert(
+test("base64url is decoded, and any other text is rejected", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       const text = Buffer.from(bytes).toString("base64url")
       expect(decodeBase64Url(text)).toEqual(bytes)

@@ -1,6 +1,6 @@
 // Compares the counting of a quorum with a slow and simple count (openraft#1802, etcd
 // quorum/quick_test.go).
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 import { majority, majorityValue, tally } from "../../../src/core/raft/quorum.ts"
 
@@ -18,8 +18,8 @@ function oracle(reached: readonly number[]): number {
   return highest
 }
 
-test("the majority's index is the highest that more than half of the voters reached", () => {
-  fc.assert(
+test("the majority's index is the highest that more than half of the voters reached", async () => {
+  await fc.assert(
     fc.property(values, (reached) => {
       expect(majorityValue(reached)).toBe(oracle(reached))
     }),
@@ -27,8 +27,8 @@ test("the majority's index is the highest that more than half of the voters reac
   )
 })
 
-test("the majority's index does not depend on the order of the voters", () => {
-  fc.assert(
+test("the majority's index does not depend on the order of the voters", async () => {
+  await fc.assert(
     fc.property(values, (reached) => {
       const before = [...reached]
       const reversed = majorityValue([...reached].reverse())
@@ -40,8 +40,8 @@ test("the majority's index does not depend on the order of the voters", () => {
   )
 })
 
-test("the majority's index never falls when one voter advances", () => {
-  fc.assert(
+test("the majority's index never falls when one voter advances", async () => {
+  await fc.assert(
     fc.property(values, fc.nat(8), (reached, which) => {
       const more = reached.map((value, i) => (i === which ? value + 1 : value))
 
@@ -55,10 +55,10 @@ test("two majorities of the same voters always overlap", () => {
   for (let count = 1; count < 20; count += 1) expect(2 * majority(count)).toBeGreaterThan(count)
 })
 
-test("an election is won by more than half, lost when that is out of reach, else open", () => {
+test("an election is won by more than half, lost when that is out of reach, else open", async () => {
   const voters = ["a", "b", "c", "d", "e"]
   const votes = fc.array(fc.tuple(fc.constantFrom(...voters, "x", "y"), fc.boolean()))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 5 }), votes, (size, cast) => {
       const electorate = voters.slice(0, size)
       const map = new Map(cast)

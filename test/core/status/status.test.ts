@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, test } from "vitest"
 
 import { initialClusterState } from "../../../src/core/refresh/state/apply.ts"
@@ -449,8 +449,8 @@ describe("the stage in any situation", () => {
     mayResend: fc.boolean(),
   })
 
-  test("a transient failure is never shown as a logout, however often it happens", () => {
-    fc.assert(
+  test("a transient failure is never shown as a logout, however often it happens", async () => {
+    await fc.assert(
       fc.property(fc.array(transient, { maxLength: 12 }), fc.boolean(), view, (told, open, at) => {
         const failures = told.flatMap((one, n) => {
           const before = told[n - 1]
@@ -465,8 +465,8 @@ describe("the stage in any situation", () => {
     )
   })
 
-  test("an expired token is shown as connecting after the third failed attempt", () => {
-    fc.assert(
+  test("an expired token is shown as connecting after the third failed attempt", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 3, max: 99 }), cause, view, (failures, lastFailure, at) => {
         const of = { ...state(LOGIN), failures, lastFailure }
         const late = { ...at, wallMs: ENDS + 1 }
@@ -476,8 +476,8 @@ describe("the stage in any situation", () => {
     )
   })
 
-  test("the time at which a stage changes by itself is in the future", () => {
-    fc.assert(
+  test("the time at which a stage changes by itself is in the future", async () => {
+    await fc.assert(
       fc.property(fc.boolean(), view, (doubtful, at) => {
         const of = doubtful ? state(LOGIN, lock(), report(2, DOUBT)) : state(LOGIN, lock())
         const seen = viewOf(of, { ...at, heldUntilMs: null })

@@ -1,7 +1,7 @@
 // Whatever quorate encrypts can be decrypted with the right key and in its own place (the same
 // file, log entry or member), and nowhere else. No error reveals a secret.
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, test } from "vitest"
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"
@@ -45,16 +45,16 @@ function ring(numbers: readonly number[], key = KEY) {
 }
 
 describe("encryption of the profile's files", () => {
-  test("a file's content is decrypted with the same key and name", () => {
-    fc.assert(
+  test("a file's content is decrypted with the same key and name", async () => {
+    await fc.assert(
       fc.property(plain, context, (data, name) => {
         expect(atRest(KEY).open(atRest(KEY).seal(data, name), name)).toEqual(data)
       }),
     )
   })
 
-  test("a file's content that was changed, or has another name or key, is not decrypted", () => {
-    fc.assert(
+  test("a file's content that was changed, or has another name or key, is not decrypted", async () => {
+    await fc.assert(
       fc.property(plain, context, context, fc.nat(), (data, name, other, at) => {
         fc.pre(name !== other)
         const sealed = atRest(KEY).seal(data, name)
@@ -80,8 +80,8 @@ describe("encryption to one member", () => {
   const own = identityFrom(new Uint8Array(64).fill(3))
   const stranger = identityFrom(new Uint8Array(64).fill(4))
 
-  test("data encrypted to a member is decrypted with its private key", () => {
-    fc.assert(
+  test("data encrypted to a member is decrypted with its private key", async () => {
+    await fc.assert(
       fc.property(plain, context, (data, name) => {
         expect(own.open(nodeCrypto.sealTo(own.encryptionKey, data, name), name)).toEqual(data)
       }),
@@ -89,8 +89,8 @@ describe("encryption to one member", () => {
     )
   })
 
-  test("data encrypted to a member is not decrypted if it was changed, or by another member", () => {
-    fc.assert(
+  test("data encrypted to a member is not decrypted if it was changed, or by another member", async () => {
+    await fc.assert(
       fc.property(plain, context, context, fc.nat(), (data, name, other, at) => {
         fc.pre(name !== other)
         const sealed = nodeCrypto.sealTo(own.encryptionKey, data, name)
@@ -113,16 +113,16 @@ describe("encryption to one member", () => {
 })
 
 describe("encryption of tokens", () => {
-  test("an encrypted token is decrypted on another device with the same key", () => {
-    fc.assert(
+  test("an encrypted token is decrypted on another device with the same key", async () => {
+    await fc.assert(
       fc.property(plain, place, (data, where) => {
         expect(ring([1, 2]).open(ring([1, 2]).seal(data, where), where)).toEqual(data)
       }),
     )
   })
 
-  test("an encrypted token that was changed or moved to another log entry is not decrypted", () => {
-    fc.assert(
+  test("an encrypted token that was changed or moved to another log entry is not decrypted", async () => {
+    await fc.assert(
       fc.property(plain, place, place, fc.nat(), (data, where, elsewhere, at) => {
         fc.pre(JSON.stringify(where) !== JSON.stringify(elsewhere))
         const encrypted = ring([1]).seal(data, where)

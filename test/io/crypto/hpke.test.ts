@@ -4,7 +4,7 @@
 import { randomBytes } from "node:crypto"
 
 import { Aes256Gcm, CipherSuite, DhkemX25519HkdfSha256, HkdfSha256 } from "@hpke/core"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { InvariantError } from "../../../src/core/base/assert.ts"
@@ -33,7 +33,7 @@ function hpkeSeal(info: Uint8Array, plain: Uint8Array): Encapsulated {
 
 test("data that quorate encrypts with HPKE is decrypted by another implementation", async () => {
   await fc.assert(
-    fc.asyncProperty(bytes, bytes, async (info, plain) => {
+    fc.property(bytes, bytes, async (info, plain) => {
       const sealed = hpkeSeal(info, plain)
 
       const recipientKey = await SUITE.kem.importKey("raw", exact(SCALAR), false)
@@ -50,7 +50,7 @@ test("data that quorate encrypts with HPKE is decrypted by another implementatio
 
 test("data that another implementation encrypts with HPKE is decrypted by quorate", async () => {
   await fc.assert(
-    fc.asyncProperty(bytes, bytes, async (info, plain) => {
+    fc.property(bytes, bytes, async (info, plain) => {
       const recipientPublicKey = await SUITE.kem.importKey("raw", exact(PUBLIC), true)
       const { enc, ct } = await SUITE.seal({ recipientPublicKey, info: exact(info) }, exact(plain))
 

@@ -5,7 +5,7 @@ import { createHash, randomBytes } from "node:crypto"
 
 import { Aes256Gcm, CipherSuite, HkdfSha256 } from "@hpke/core"
 import { XWing } from "@hpke/hybridkem-x-wing"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { isQuorateError } from "../../../src/core/base/errors.ts"
@@ -93,7 +93,7 @@ test("another implementation opens what quorate seals to its hybrid key", async 
   const { privateKey: recipientKey, publicKey } = await SUITE.kem.generateKeyPair()
   const recipient = new Uint8Array(await SUITE.kem.serializePublicKey(publicKey))
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (plain) => {
+    fc.property(fc.uint8Array({ maxLength: 300 }), async (plain) => {
       const sealed = sealToX25519OrHybrid(recipient, plain, CONTEXT)
 
       const enc = exact(sealed.subarray(1, 1 + ENC_BYTES))
@@ -147,7 +147,7 @@ test("a hybrid wrap that was changed, cut or made for another key or place does 
   expect(own.open(sealed, CONTEXT)).toEqual(new Uint8Array(32))
   expect(codeOf(() => other.open(sealed, CONTEXT))).toBe("KEY_UNUSABLE")
   expect(codeOf(() => own.open(sealed, "another key"))).toBe("KEY_UNUSABLE")
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: sealed.length - 1 }), fc.boolean(), (at, isCut) => {
       const changed = isCut ? sealed.slice(0, at) : sealed.with(at, (sealed[at] ?? 0) ^ 1)
       expect(codeOf(() => own.open(changed, CONTEXT))).toBe("KEY_UNUSABLE")

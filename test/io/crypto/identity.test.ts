@@ -1,7 +1,7 @@
 // Identities and member keys, compared with the examples of the W3C's did:key method and of RFC
 // 8032.
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { atRest } from "../../../src/io/crypto/at-rest.ts"
@@ -96,8 +96,8 @@ test("a member key is the multibase part of a did:key", () => {
   expect(memberKeyOf(publicKeyOf(memberKey))).toBe(memberKey)
 })
 
-test("a member key has 48 characters, and contains the public key", () => {
-  fc.assert(
+test("a member key has 48 characters, and contains the public key", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (bytes) => {
       const memberKey = memberKeyOf(bytes)
 

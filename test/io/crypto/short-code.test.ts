@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import {
@@ -21,8 +21,8 @@ const code = fc.record({
   secret: fc.nat(2 ** 25 - 1),
 })
 
-test("a pairing code is accepted in lower case, with spaces, and with O and L for 0 and 1", () => {
-  fc.assert(
+test("a pairing code is accepted in lower case, with spaces, and with O and L for 0 and 1", async () => {
+  await fc.assert(
     fc.property(code, (given) => {
       const text = codeText(given) ?? ""
       const heard = text

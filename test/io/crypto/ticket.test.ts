@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { memberKeyOf } from "../../../src/io/crypto/member-key.ts"
@@ -28,8 +28,8 @@ const ONE: Ticket = {
   addresses: ["/ip4/192.0.2.7/tcp/4001"],
 }
 
-test("a ticket is read however it was copied", () => {
-  fc.assert(
+test("a ticket is read however it was copied", async () => {
+  await fc.assert(
     fc.property(ticket, fc.nat(400), (given, at) => {
       const text = ticketText(given)
       const copied = ` ${text.slice(0, at)}\r\n  ${text.slice(at).toLowerCase()}\n`
@@ -81,7 +81,7 @@ test("a ticket with a changed, lost or doubled character is rejected", () => {
   }
 })
 
-test("a text that is not a ticket is rejected, and the error does not quote it", () => {
+test("a text that is not a ticket is rejected, and the error does not quote it", async () => {
   const junk = fc.oneof(
     fc.string({ maxLength: 99 }),
     fc.base64String({ maxLength: 300 }).map((text) => `QUORATE1${text}`),
@@ -89,7 +89,7 @@ test("a text that is not a ticket is rejected, and the error does not quote it",
       .uint8Array({ maxLength: 300 })
       .map((bytes) => `quorate1${Buffer.from(bytes).toString("hex")}`),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(junk, (text) => {
       expect(thrownBy(() => parseTicket(text))).toBe("BAD_TICKET")
     }),

@@ -1,16 +1,21 @@
 import { expect, test } from "vitest"
 
 import packageJson from "../../../package.json" with { type: "json" }
-import { nodeVersionProblem } from "../../../src/io/machine/node-version.ts"
+import refreshOnce from "../../../packages/refresh-once/package.json" with { type: "json" }
+import { nodeVersionProblem, REQUIRED_NODE } from "../../../src/io/machine/node-version.ts"
 
-test("a Node below the floor of package.json is rejected by name, and none above it", () => {
-  const oldest = packageJson.engines.node.replace(">=", "")
+test("both packages require the Node that the command checks for", () => {
+  for (const { engines } of [packageJson, refreshOnce])
+    expect(engines.node).toBe(`>=${REQUIRED_NODE}`)
+})
 
-  expect(nodeVersionProblem("22.18.0")).toBe(
-    `quorate needs Node ${oldest} or later, and this is 22.18.0`,
+test("an older Node is rejected by name, and no newer one", () => {
+  expect(nodeVersionProblem("26", "25.9.0")).toBe(
+    "quorate needs Node 26 or later, and this is 25.9.0",
   )
-  expect(nodeVersionProblem("20.20.2")).toMatch(/ 20\.20\.2$/)
-  for (const version of [`${oldest}.0`, "22.23.3", "23.0.0", "24.1.0"]) {
-    expect(nodeVersionProblem(version)).toBeNull()
-  }
+  expect(nodeVersionProblem("26", "26.0.0")).toBeNull()
+  for (const version of ["22.23.3", "24.3.0", "24.10.0"])
+    expect(nodeVersionProblem("24.11", version)).not.toBeNull()
+  for (const version of ["24.11.0", "24.23.0", "25.0.0", "100.1.0"])
+    expect(nodeVersionProblem("24.11", version)).toBeNull()
 })

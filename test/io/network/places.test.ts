@@ -57,7 +57,9 @@ test("a removed device that can only be dialled gets the notice of its removal, 
   const [a, b] = await Promise.all([testMember("a"), testMember("b")])
   const member = p2pTransport({ ...optionsOf(a, [a, b]), peers: [] })
   const removed = p2pTransport({ ...optionsOf(b, [a, b]), peers: [{ id: a.id, addresses: [] }] })
-  onTestFinished(async () => void (await Promise.all([member.close(), removed.close()])))
+  onTestFinished(async () => {
+    await Promise.all([member.close(), removed.close()])
+  })
   const seen: string[] = []
   member.approve([], [b.id])
   await member.start({

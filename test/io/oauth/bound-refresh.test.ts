@@ -1,7 +1,7 @@
 // Refreshes with a token that is bound to a key (DPoP): what is sent, and what it means if the
 // server rejects the proof.
 
-import { createPublicKey, type JsonWebKey, verify } from "node:crypto"
+import { createPublicKey, verify, type webcrypto } from "node:crypto"
 
 import { expect, test } from "vitest"
 
@@ -17,7 +17,7 @@ const KEY = newSigningKey()
 const REAL = "canary-RT0"
 
 interface Proof {
-  readonly header: { readonly jwk: JsonWebKey }
+  readonly header: { readonly jwk: webcrypto.JsonWebKey }
   readonly claims: Readonly<Record<string, unknown>>
 }
 

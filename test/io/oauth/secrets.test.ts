@@ -3,7 +3,7 @@
  * `interpret` returns contains none of them.
  */
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 import { isCauseCode } from "../../../src/core/oauth/cause.ts"
 import type { Exchange, Outcome } from "../../../src/core/oauth/types.ts"
@@ -141,7 +141,7 @@ test("the outcome of a rejected refresh contains no secret that the server repea
     { tokenEndpoint: `${issuer}/token`, clientAuthentication: "client_secret_basic" },
   )
   await fc.assert(
-    fc.asyncProperty(shape, async (given) => {
+    fc.property(shape, async (given) => {
       const endpoint = tokenEndpoint({ settings, clientSecret: given.secrets.client })
 
       const outcome = await endpoint.interpret(exchangeOf(given))
@@ -155,8 +155,8 @@ test("the outcome of a rejected refresh contains no secret that the server repea
   )
 })
 
-test("a secret is never accepted as the code of a cause", () => {
-  fc.assert(
+test("a secret is never accepted as the code of a cause", async () => {
+  await fc.assert(
     fc.property(secret, (text) => {
       expect(isCauseCode(text)).toBe(false)
     }),

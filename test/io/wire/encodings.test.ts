@@ -1,6 +1,6 @@
 // The numbers and names here are stored and sent, so they can never change.
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import type { Failure } from "../../../src/core/refresh/failure.ts"
@@ -90,7 +90,7 @@ test.each([
   })
 })
 
-test("every cause is packed again as it was read", () => {
+test("every cause is packed again as it was read", async () => {
   const word = fc.constantFrom(
     "later",
     "later_0",
@@ -105,7 +105,7 @@ test("every cause is packed again as it was read", () => {
   )
   const causes = fc.array(word, { minLength: 1, maxLength: 6 }).map((words) => words.join("_"))
 
-  fc.assert(
+  await fc.assert(
     fc.property(causes, (cause) => {
       expect(encodeCause(decodeCause(cause))).toBe(cause)
     }),

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 import { REMOVED_MAX } from "../../../src/core/refresh/state/members.ts"
 import { KEY_SETS_MAX } from "../../../src/core/refresh/state/token-keys.ts"
@@ -108,10 +108,10 @@ test("a log entry that is too long is rejected when it is encoded", () => {
   expect(frameErrorOf(() => encodeEntry({ type: "login", pair })).reason).toBe("too-long")
 })
 
-test("any damaged entry, snapshot or recorded request fails with a typed error", () => {
+test("any damaged entry, snapshot or recorded request fails with a typed error", async () => {
   const packed = [encodeSigned(SIGNED), encodeState(STATE), encodeExchange(EXCHANGE)]
   const samples = [...ENTRIES.map(encodeEntry), ...packed]
-  fc.assert(
+  await fc.assert(
     fc.property(damagedCopies(samples), (bytes) => {
       for (const decode of [decodeEntry, decodeSigned, decodeState, decodeExchange]) {
         expect(hasNoUntypedError(() => decode(bytes))).toBe(true)

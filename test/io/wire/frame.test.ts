@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 import {
   encodeFrame,
@@ -26,8 +26,8 @@ const plain = fc.letrec((tie) => ({
   ),
 })).value
 
-test("frames are decoded as they were encoded, however the stream is cut", () => {
-  fc.assert(
+test("frames are decoded as they were encoded, however the stream is cut", async () => {
+  await fc.assert(
     fc.property(
       fc.array(plain, { maxLength: 5 }),
       fc.integer({ min: 1, max: 40 }),
@@ -122,12 +122,12 @@ test("a key named __proto__ in a frame does not change a prototype", () => {
   expect(value).not.toHaveProperty("a")
 })
 
-test("any damaged frame fails with a typed error", () => {
+test("any damaged frame fails with a typed error", async () => {
   const samples = [
     pack({ a: [1, "x", null, Uint8Array.of(1)], b: { c: 2 ** 40 } }),
     encodeFrame([1, 2]),
   ]
-  fc.assert(
+  await fc.assert(
     fc.property(damagedCopies(samples), fc.integer({ min: 1, max: 9 }), (bytes, size) => {
       const decoder = new FrameDecoder()
       const read = [

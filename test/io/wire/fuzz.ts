@@ -3,7 +3,7 @@
  * error.
  */
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { FrameError } from "../../../src/io/wire/errors.ts"
 
 /** Returns the FrameError that `run` throws. The test fails if it throws another error or none. */

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { beforeEach, expect, test } from "vitest"
 import { auditLine, newestPosition } from "../../../src/core/refresh/state/audit-log.ts"
 import { resultStatement } from "../../../src/core/refresh/state/signed-text.ts"
@@ -237,7 +237,7 @@ function pathsOf(value: unknown): readonly (readonly string[])[] {
   ])
 }
 
-test("a corrupted log entry is applied whole or not at all, with the same outcome on every member", () => {
+test("a corrupted log entry is applied whole or not at all, with the same outcome on every member", async () => {
   const others = [
     { type: "logout", epoch: 1 },
     { type: "remove", member: OTHER, holderIsGone: true },
@@ -249,7 +249,7 @@ test("a corrupted log entry is applied whole or not at all, with the same outcom
     made.restore(snapshot)
     return made
   }
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(damagedCopies(samples.map((entry) => encodeEntry(entry))), ...samples.map(altered)),
       fc.constantFrom(...snapshots),
@@ -272,9 +272,9 @@ test("a corrupted log entry is applied whole or not at all, with the same outcom
   )
 })
 
-test("a corrupted snapshot is applied whole or not at all", () => {
+test("a corrupted snapshot is applied whole or not at all", async () => {
   const snapshot = stateMachine(...LOG).snapshot()
-  fc.assert(
+  await fc.assert(
     fc.property(damagedCopies([snapshot]), (data) => {
       const [state, token] = [before.state, before.tokens.current]
 

@@ -2,7 +2,7 @@
 // that makes it.
 
 import { createHash } from "node:crypto"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 import { PAIR_BYTES_MAX } from "../../../src/core/oauth/answers/tokens.ts"
 import type { ProviderSettings, TokenResponse } from "../../../src/core/oauth/types.ts"
@@ -87,13 +87,13 @@ function write(state: ClusterState, refreshToken: string, tokens: TokenResponse)
   encodeState({ ...state, pair })
 }
 
-test("a server's response of any size fits into a log entry, and keeps its refresh token if that fits alone", () => {
+test("a server's response of any size fits into a log entry, and keeps its refresh token if that fits alone", async () => {
   const text = (most: number): fc.Arbitrary<string> =>
     fc
       .tuple(fc.constantFrom("a", '"', "é", "漢"), fc.integer({ min: 0, max: most }))
       .map(([char, bytes]) => char.repeat(bytes / Buffer.byteLength(char)))
   const long = text(2 * PAIR_BYTES_MAX)
-  fc.assert(
+  await fc.assert(
     fc.property(long, text(PAIR_BYTES_MAX - 100), long, long, (access, refresh, scope, subject) => {
       const said = response({ accessToken: access, scope, subject })
       const { tokens } = trimTokensToFit(stateMachine.state, refresh, { tokens: said })

@@ -42,7 +42,9 @@ async function emptyHome(): Promise<Lab> {
   one.hasOwnProcesses = true
   mkdirSync(join(folder, "quorate-gateway"), { mode: 0o700, recursive: true })
   writeFileSync(join(folder, "quorate-gateway", "port"), String(await freePort()))
-  onTestFinished(async () => void (await one.run("down")))
+  onTestFinished(async () => {
+    await one.run("down")
+  })
   return one
 }
 

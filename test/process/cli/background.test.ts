@@ -15,7 +15,9 @@ async function device(): Promise<Lab> {
   const one = await lab()
   await one.loggedIn()
   one.hasOwnProcesses = true
-  onTestFinished(async () => void (await one.run("down")))
+  onTestFinished(async () => {
+    await one.run("down")
+  })
   return one
 }
 

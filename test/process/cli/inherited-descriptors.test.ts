@@ -14,7 +14,9 @@ function inScript(one: Lab, descriptor: number, first = ":"): () => readonly num
   one.command = ["/bin/bash", "-c", script, lock, ...one.command]
   // With this PATH, `up` finds no service manager.
   one.environment = { PATH: one.directory }
-  onTestFinished(async () => void (await one.run("down")))
+  onTestFinished(async () => {
+    await one.run("down")
+  })
   return () => findProcessesWithFileOpen(lock)
 }
 

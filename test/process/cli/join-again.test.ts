@@ -13,7 +13,9 @@ const LOOPBACK = "127.0.0.1:0"
 
 test("a device with its own login is told to log out without revoking, and then joins", async () => {
   const laptop = await lab()
-  onTestFinished(async () => void (await laptop.run("down")))
+  onTestFinished(async () => {
+    await laptop.run("down")
+  })
   await laptop.loggedIn()
   const { session: desk } = await loggedIn(laptop.server, { cluster: { listen: [LOOPBACK] } })
   const { ticket } = await desk.invite()

@@ -232,7 +232,9 @@ test.for(["up", "join"])(
     const ticket = String((await one.json("invite")).value["ticket"])
     const paste = () => ticket.replaceAll(/.{40}/g, "$&\r\n").trim()
     const laptop = ["--profile", join(one.directory, "laptop")]
-    onTestFinished(async () => void (await one.run("down", ...laptop)))
+    onTestFinished(async () => {
+      await one.run("down", ...laptop)
+    })
 
     const { code, stderr } = await one.startHere([paste], command, "--json", ...laptop).ended
 

@@ -142,7 +142,9 @@ export async function runAll(
   given: Given,
   more: (name: string) => readonly string[] | null,
 ): Promise<readonly string[]> {
-  onTestFinished(async () => void (await reader.run(["down", ...(more("down") ?? [])])))
+  onTestFinished(async () => {
+    await reader.run(["down", ...(more("down") ?? [])])
+  })
   const worked: string[] = []
   for (const [name, runs] of Object.entries(commandsFor(given))) {
     const added = more(name)

@@ -145,7 +145,9 @@ test.runIf(process.platform === "linux")(
     const invited = await one.run("invite")
     expect(invited.stderr).toContain("needs a way to work while the other is off")
     // The process that `up` leaves running is not a child of this one.
-    onTestFinished(async () => void (await one.run("service", "uninstall", ...laptop)))
+    onTestFinished(async () => {
+      await one.run("service", "uninstall", ...laptop)
+    })
 
     const joining = one.startHere([() => "", () => "y"], "up", invited.stdout.trim(), ...laptop)
     await visit(await joining.printsNote(/or open (\S+)/))

@@ -103,7 +103,9 @@ export async function runWithConfirmation<T>(
       if (!(error instanceof Unanswered)) throw error
       if (agreed !== null) output.note("Something has changed since you were asked.")
       const answer = confirmed(`${error.message}\nGo on?`, signal, terminal)
-      answer.catch(() => void (signal.aborted && output.note(declined)))
+      answer.catch(() => {
+        if (signal.aborted) output.note(declined)
+      })
       if (!(await answer)) throw refusedError("DECLINED", declined)
       agreed = error.message
     }

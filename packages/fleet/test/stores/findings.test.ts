@@ -111,7 +111,9 @@ test("a connection to PostgreSQL that stalls for a moment is not mistaken for a 
         if (text === "SELECT 1") notified({ payload: probes[0] })
         return Promise.resolve({ rows: [] })
       },
-      on: (event, listener) => void (event === "notification" && (notified = listener)),
+      on: (event, listener) => {
+        if (event === "notification") notified = listener
+      },
       release: () => {},
     }
   }

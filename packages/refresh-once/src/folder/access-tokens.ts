@@ -64,8 +64,8 @@ export function canReuseResponse(response: KeptResponse): boolean {
 }
 
 interface FetchMessage {
-  /** Names and values in turn. Node 18 has one text with a line for each header. */
-  readonly request: { readonly headers: string | readonly unknown[] }
+  /** Names and values in turn. */
+  readonly request: { readonly headers: readonly unknown[] }
   readonly response: { readonly statusCode: number }
 }
 
@@ -79,8 +79,8 @@ export function watchRejections(): void {
   channels.subscribe?.("undici:request:headers", (message) => {
     const { request, response } = message as FetchMessage
     noteApiResponse(response.statusCode, () => {
-      const lines = [request.headers].flat().join("\n")
-      return /^authorization(?:: |\n)(.*)/im.exec(lines)?.[1]
+      const lines = request.headers.join("\n")
+      return /^authorization\n(.*)/im.exec(lines)?.[1]
     })
   })
   channels.subscribe?.("http.client.response.finish", (message) => {

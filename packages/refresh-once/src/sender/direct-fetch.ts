@@ -1,6 +1,6 @@
 /**
- * The HTTP client of `refreshFile`. Unlike `fetch`, it takes a proxy on Node 18, also trusts the
- * system's certificate authorities, and checks the certificate whatever the environment says.
+ * The HTTP client of `refreshFile`. Unlike `fetch`, it takes a proxy, also trusts the system's
+ * certificate authorities, and checks the certificate whatever the environment says.
  */
 
 import type { ReceivedResponse } from "../../../../src/io/http/read-response.ts"

@@ -1,4 +1,4 @@
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 
 import { editJsonProperties } from "../../src/token-file/json-text.ts"
@@ -29,9 +29,9 @@ test("a path that leads to no object changes nothing", () => {
   expect(editJsonProperties('{"a": 1}', "/b", { b: 1 })).toBeNull()
 })
 
-test("any JSON text means the same after a change but for the changed member", () => {
+test("any JSON text means the same after a change but for the changed member", async () => {
   const objects = fc.dictionary(fc.string(), fc.jsonValue())
-  fc.assert(
+  await fc.assert(
     fc.property(objects, fc.string(), fc.jsonValue(), fc.nat(4), (object, name, value, indent) => {
       const text = JSON.stringify(object, null, indent)
       const expected = JSON.parse(

@@ -316,7 +316,7 @@ const CUSTOMIZATIONS: Readonly<Record<string, () => void>> = {
       throw new Error("the dispatcher was used")
     }
     // Node defines its dispatcher when it first loads `fetch`, and allows only an assignment.
-    void new Headers()
+    expect(new Headers()).toBeDefined()
     const names = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
     for (const name of names.filter((one) => one in globalThis)) {
       const before: unknown = Reflect.get(globalThis, name)

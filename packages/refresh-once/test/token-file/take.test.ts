@@ -36,8 +36,9 @@ test("a login that a session did not take stays in the file, although the functi
   const session = await open({ profile: directory(), provider: options })
   await login(as, session)
 
-  const take = async (given: TakenTokens): Promise<void> =>
-    void (await session.login({ tokens: given, ifNeeded: true }))
+  const take = async (given: TakenTokens): Promise<void> => {
+    await session.login({ tokens: given, ifNeeded: true })
+  }
 
   expect(await takeFromFile(file, options, take)).toBeNull()
   expect(tokens()).toMatchObject({ refresh_token: refreshToken })

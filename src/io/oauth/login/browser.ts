@@ -19,7 +19,6 @@ import {
   validateAuthResponse,
 } from "oauth4webapi"
 import { usageError } from "../../../core/base/errors.ts"
-import { withServerTime } from "../id-token-time.ts"
 import { isEntra } from "../issuer.ts"
 import { exchangeParameters, resourcesOf } from "../../../core/oauth/refresh-parameters.ts"
 import type { Redirect } from "../../../core/ports/redirect.ts"
@@ -31,7 +30,6 @@ import {
   toLoginResponse,
   safeEndpoint,
   scopeParameter,
-  withIdTokenIssuer,
 } from "./login.ts"
 import { otherIssuerError, runStep } from "./errors.ts"
 import { authorizationStep, codeExchangeStep, pushStep } from "./steps.ts"
@@ -115,13 +113,12 @@ export async function browserLogin(
           signal: ended,
         },
       )
-      const own = await withIdTokenIssuer(at, answer)
       // If there is no ID token that repeats the nonce, PKCE alone proves that the response belongs
       // to this login. Without PKCE, `state` does.
       const expectedNonce = nonce !== null && (await hasNonce(answer)) ? nonce : expectNoNonce
-      const timed = withServerTime(client, [...answer.headers])
-      const tokens = await processAuthorizationCodeResponse(own, timed, answer, { expectedNonce })
-      return toLoginResponse(tokens, answer, issuedAtMs)
+      return toLoginResponse(at, answer, issuedAtMs, (...given) =>
+        processAuthorizationCodeResponse(...given, { expectedNonce }),
+      )
     }, repeatMs),
   )
 }

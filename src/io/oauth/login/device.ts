@@ -29,9 +29,7 @@ import {
   safeEndpoint,
   scopeParameter,
   toLoginResponse,
-  withIdTokenIssuer,
 } from "./login.ts"
-import { withServerTime } from "../id-token-time.ts"
 import { longPause } from "../../http/long-pause.ts"
 import { isUsedCode, lostAnswerError } from "./lost-answer.ts"
 import { toUrlSearchParams } from "../token-endpoint.ts"
@@ -221,9 +219,7 @@ async function askForTokens(
     return { error }
   }
   try {
-    const own = await withIdTokenIssuer(at, answer)
-    const timed = withServerTime(client, [...answer.headers])
-    return toLoginResponse(await processDeviceCodeResponse(own, timed, answer), answer, issuedAtMs)
+    return await toLoginResponse(at, answer, issuedAtMs, processDeviceCodeResponse)
   } catch (error) {
     const word = isServerError(error) ? errorCodeOf(error) : ""
     if (STILL_WAITING.has(word)) return word

@@ -7,6 +7,7 @@ import {
   allowInsecureRequests,
   customFetch,
   type AuthorizationServer,
+  type Client,
   type ClientAuth,
   type TokenEndpointResponse,
 } from "oauth4webapi"
@@ -23,6 +24,7 @@ import { isLoopback } from "../../../core/oauth/loopback.ts"
 import type { RefreshParameters, ProviderSettings } from "../../../core/oauth/types.ts"
 import { type AskedLogin, flowHint, sentences } from "./hints.ts"
 import { send, createDpopSender, createFormatSender, peekJsonBody } from "./request.ts"
+import { inStandardEncoding, withServerTime } from "../id-token.ts"
 import { discoverForLogin, INSECURE_METADATA_HINT, type ServerMetadata } from "../metadata.ts"
 import { metadataText } from "../metadata-cache.ts"
 import { clockOffsetFromResponse } from "../probe.ts"
@@ -198,11 +200,10 @@ export function withRefreshParameters(
  * Returns the server with the issuer as the response's ID token spells it, if that means the same
  * server. This is needed because oauth4webapi compares issuers letter by letter.
  */
-export async function withIdTokenIssuer(
+function withIdTokenIssuer(
   { mayNameTenant, server }: LoginServer,
-  answer: Response,
-): Promise<AuthorizationServer> {
-  const { id_token: idToken } = await peekJsonBody(answer)
+  idToken: unknown,
+): AuthorizationServer {
   // Without metadata we don't know the server's own name, and accept any.
   const isNamed = server.issuer !== server.token_endpoint
   const issuer = isNamed
@@ -217,12 +218,28 @@ export async function hasNonce(answer: Response): Promise<boolean> {
   return unverifiedJwtClaims((await peekJsonBody(answer))["id_token"])["nonce"] !== undefined
 }
 
-/** Returns the token response in the form that `login(tokens)` accepts. */
-export function toLoginResponse(
-  tokens: TokenEndpointResponse,
+/** The function of oauth4webapi that checks the token response of a flow. */
+type ResponseCheck = (
+  server: AuthorizationServer,
+  client: Client,
+  response: Response,
+) => Promise<TokenEndpointResponse>
+
+/** Checks the token response, and returns it in the form that `login(tokens)` accepts. */
+export async function toLoginResponse(
+  at: LoginServer,
   answer: Response,
   issuedAtMs: number,
-): LoginResponse {
+  check: ResponseCheck,
+): Promise<LoginResponse> {
+  const body = await peekJsonBody(answer)
+  const { id_token: idToken } = body
+  const readable =
+    typeof idToken === "string"
+      ? Response.json({ ...body, id_token: inStandardEncoding(idToken) }, answer)
+      : answer
+  const client = withServerTime(at.client, [...answer.headers])
+  const tokens = await check(withIdTokenIssuer(at, idToken), client, readable)
   const clockOffsetMs = clockOffsetFromResponse(answer, issuedAtMs)?.offsetMs
-  return { text: JSON.stringify(tokens), issuedAtMs, clockOffsetMs }
+  return { text: JSON.stringify({ ...tokens, id_token: idToken }), issuedAtMs, clockOffsetMs }
 }

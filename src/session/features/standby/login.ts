@@ -179,19 +179,27 @@ export class StandbyLogin {
     if (this.#running?.id !== id) await this.#stop()
     if (id === null) return
     // Another copy of the profile may have used the refresh token since, so it must not be sent.
-    if (id === restoredId) return void (await this.#delete(false))
+    if (id === restoredId) {
+      await this.#delete(false)
+      return
+    }
     const login = await store.readSharedLogin()
     const own = await store.readStandbyLogin(id)
     const binding = store.readBinding()
     if (binding?.id !== id) return
     compareLoginsAndSaveFinding(store, { shared: login, standby: own })
     const isOther = own && login && (isOtherAccount(own, login) || isOtherClient(own, login))
-    if (login === null || !isStillBound(binding, login) || isOther)
-      return void (await this.#delete(revokesGrantsSeparately(own?.provider.settings ?? null)))
+    if (login === null || !isStillBound(binding, login) || isOther) {
+      await this.#delete(revokesGrantsSeparately(own?.provider.settings ?? null))
+      return
+    }
     this.#follow(binding, login)
     if (!isEnabled || this.#isClosed) return
     const coordinator = this.#running?.coordinator ?? (await this.#run(id))
-    if (coordinator === null) return void (await this.#delete(false))
+    if (coordinator === null) {
+      await this.#delete(false)
+      return
+    }
     // Not awaited, because the process that hosts the standby login may be suspended.
     configure(coordinator, login).catch(() => (this.#checked = null))
     this.#verify(coordinator, login, login.isRejected || login.epoch !== binding.epoch)

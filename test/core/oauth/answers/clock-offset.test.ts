@@ -3,7 +3,7 @@
  * unknown.
  */
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, test } from "vitest"
 import { clockOffsetOf } from "../../../../src/core/oauth/answers/headers.ts"
 import type { Exchange } from "../../../../src/core/oauth/types.ts"
@@ -34,8 +34,8 @@ test.each([0, 4 * HOUR_MS, -4 * HOUR_MS])(
   },
 )
 
-test("the true clock offset lies within the stated uncertainty, whenever the server wrote its date", () => {
-  fc.assert(
+test("the true clock offset lies within the stated uncertainty, whenever the server wrote its date", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: -10 * HOUR_MS, max: 10 * HOUR_MS }),
       fc.nat(30_000),

@@ -1,7 +1,7 @@
 // The choice of the voters: the set changes by one member at a time, prefers an odd number of
 // members that are connected, and is never empty.
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { describe, expect, test } from "vitest"
 import { isSingleVoterChange, isWellFormed, majority } from "../../../../src/core/raft/quorum.ts"
 import {
@@ -196,7 +196,7 @@ describe("the choice of voters", () => {
     expect(next?.voters).toEqual(["a.2", "b.2"])
   })
 
-  test("the choice of voters takes legal steps, ends at an odd number, and then stays as it is, whoever comes and goes", () => {
+  test("the choice of voters takes legal steps, ends at an odd number, and then stays as it is, whoever comes and goes", async () => {
     const witnesses = ["=", "=", "=-", "=<", "=?", "=*"]
     const one = fc.constantFrom(
       "",
@@ -218,7 +218,7 @@ describe("the choice of voters", () => {
       fc.subarray(ids, { minLength: 1 }),
       fc.subarray(ids, { minLength: 1 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(all, ([marks, members, voting]) => {
         const text = ids
           .filter((id) => members.includes(id))

@@ -2,7 +2,7 @@
 // keys, so either all wraps of a key set are hybrid or none. The members must also stop renewing
 // the keys at some point, in whatever order they publish their hybrid keys.
 
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { expect, test } from "vitest"
 import {
   applyHybridKey,
@@ -81,14 +81,14 @@ test("members vouch for each other's hybrid keys", () => {
   expect(one({ hybridKey })).not.toBe(one({}))
 })
 
-test("after the last published hybrid key the token keys are renewed once at most, in whatever order the members publish them", () => {
+test("after the last published hybrid key the token keys are renewed once at most, in whatever order the members publish them", async () => {
   const step = fc.oneof(
     fc.constantFrom("a", "b", "c", "d").map((id) => ({ type: "say", id }) as const),
     // Key sets that a member made before others had published their hybrid keys, and that were
     // committed afterwards.
     fc.nat(3).map((late) => ({ type: "keys", late }) as const),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const states = [hardened(["a", "b", "c", "d"].map((id) => member(id)))]
       for (const one of steps) {

@@ -298,7 +298,6 @@ test.for([
   }
 })
 
-// oauth4webapi 3.8.11 rejects both, so an update to it would lock these users out.
 test.each([
   ["Latin-1", "latin1", "base64url"],
   ["standard Base64", "utf8", "base64"],
@@ -314,7 +313,7 @@ test.each([
 
   const { text } = await inBrowser(at)
 
-  expect(text).toContain('"refresh_token":"r"')
+  expect(JSON.parse(text)).toMatchObject({ refresh_token: "r", id_token: body["id_token"] })
 })
 
 test("a browser login that asks for an ID token sends a nonce, and rejects the token of another login", async () => {

@@ -94,7 +94,9 @@ test("two versions on one profile each get only the tokens of their own server",
   const updated = await open({ profile: desk.profile, provider: v2 })
   expect(await refreshed(old)).toBe("of-a-at2")
   expect(updated.status()).toMatchObject(REPLACED)
-  old.subscribe((event) => void (event.type === "token" && seen.push(event.token)))
+  old.subscribe((event) => {
+    if (event.type === "token") seen.push(event.token)
+  })
 
   await ensured(updated)
 

@@ -104,7 +104,7 @@ test("nothing that a primary process sends to an IPC client contains a refresh t
   const { session: primary, profile, refreshToken } = await loggedIn(as)
   const socket = createConnection({ path: openProfileDirectory(profile).socket })
   const chunks: Buffer[] = []
-  socket.on("data", (chunk) => chunks.push(chunk))
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk))
   socket.write(encodeFrame({ type: "hello", protocol: PROTOCOL, version: "1" }))
   socket.write(encodeFrame({ type: "request", id: 1, call: { type: "look" } }))
 

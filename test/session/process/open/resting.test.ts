@@ -212,7 +212,10 @@ test("a paired device that never closes its session stays for its member's start
 
   const child = spawn(process.execPath, ["--input-type=module", "--eval", program, laptop.profile])
   const exited = once(child, "exit")
-  onTestFinished(async () => void (child.kill("SIGKILL"), await exited))
+  onTestFinished(async () => {
+    child.kill("SIGKILL")
+    await exited
+  })
 
   // The member deletes the record.
   await expect.poll(() => existsSync(join(laptop.profile, "resting"))).toBe(false)

@@ -70,7 +70,9 @@ export async function serveAll(
       : loginsAt(address, account)
   // Fails now if there is no login for the address.
   const known = logins()
-  const note = (text: string): void => void (options.silent === true || output.note(text))
+  const note = (text: string): void => {
+    if (options.silent !== true) output.note(text)
+  }
   own.notes.forEach(note)
   readOrCreateClientSecret(clientsFolder(), DEFAULT_CLIENT)
   const remote = (name: string): RemoteMcpServer | null => {

@@ -24,7 +24,9 @@ export async function bridgeTo(
   options: McpCommandOptions,
 ): Promise<void> {
   const { headers, isIgnored, login, notes, url } = parseMcpArguments(address, port, options)
-  const note = (text: string): void => void (options.silent === true || output.note(text))
+  const note = (text: string): void => {
+    if (options.silent !== true) output.note(text)
+  }
   notes.forEach(note)
   const folder = login === null ? undefined : loginFolderFor(login)
   const access = login && folder ? loginAt(folder, login, note, MCP_URL_PLACE.given) : NO_LOGIN

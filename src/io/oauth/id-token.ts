@@ -1,4 +1,4 @@
-/** Lets the time checks of an ID token pass although this machine's clock is wrong. */
+/** Lets oauth4webapi accept an ID token despite a wrong clock or a wrong encoding. */
 
 import { type Client, clockTolerance } from "oauth4webapi"
 
@@ -18,4 +18,15 @@ export function withServerTime(
   const nowMs = Date.now()
   const offsetSeconds = Math.abs(serverNowMs(headers, nowMs) - nowMs) / 1_000
   return { ...client, [clockTolerance]: TOLERANCE_SECONDS + Math.ceil(offsetSeconds) }
+}
+
+/**
+ * Returns the ID token in Base64url and UTF-8 (RFC 7519 §7.2), because some servers use standard
+ * Base64 or Latin-1. The signature may no longer match, so the result is only for checking the
+ * claims. TLS vouches for them instead (OpenID Connect Core §3.1.3.7).
+ */
+export function inStandardEncoding(idToken: string): string {
+  const recoded = (part: string): string =>
+    Buffer.from(Buffer.from(part, "base64").toString()).toString("base64url")
+  return idToken.split(".").map(recoded).join(".")
 }
