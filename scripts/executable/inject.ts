@@ -4,7 +4,7 @@
  */
 
 import { execFileSync } from "node:child_process"
-import { mkdirSync, rmSync, writeFileSync } from "node:fs"
+import { chmodSync, mkdirSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
 
 export interface Contents {
@@ -39,6 +39,7 @@ export function makeExecutable(out: string, { assets, mainScript, node }: Conten
   // A program of the last build may still run.
   rmSync(out, { force: true })
   run(process.execPath, ["--build-sea", "config.json"], work)
+  chmodSync(out, 0o755)
   // macOS runs no program without a signature. This one names no developer.
   if (process.platform === "darwin") run("codesign", ["--sign", "-", out])
   rmSync(work, { recursive: true })
