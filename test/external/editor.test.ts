@@ -17,7 +17,7 @@ import { installed } from "../process/registry.ts"
 import { testDirectory } from "../io/storage/directory.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
-const SERVER = "code-server@4.139.1"
+const SERVER = "code-server@4.151.0"
 /** The folder keeps 560 MB. */
 const CACHE = join(ROOT, "node_modules/.cache", SERVER)
 const VSCODE = join(CACHE, "node_modules/code-server/lib/vscode")
