@@ -228,7 +228,7 @@ test("the audit does not claim that the record is complete before its hash chain
 
 /** What the command prints, and whether it succeeds. */
 async function printed(...argv: readonly string[]): Promise<readonly [string, boolean]> {
-  const stream = Object.assign(new PassThrough(), { isTTY: false })
+  const stream = Object.assign(new PassThrough({ encoding: "utf8" }), { isTTY: false })
   const streams = { stdout: stream, stderr: stream } as unknown as {
     stdout: NodeJS.WriteStream
     stderr: NodeJS.WriteStream

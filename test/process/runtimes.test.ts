@@ -188,7 +188,7 @@ test("on the Node of an editor, sessions pair and share a refresh, but the comma
   const running = promisify(execFile)(executable ?? "", ["main.mjs"], { cwd })
   running.child.stdin?.end(JSON.stringify(await one.server.mint()))
 
-  expect(await running).toEqual({ stdout: "refresh true detached\n", stderr: "" })
+  expect(await running).toEqual({ stdout: "refresh true process\n", stderr: "" })
   expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
   expect(spawnSync(executable ?? "", [command, "token"]).status).toBe(2)
 })

@@ -14,7 +14,7 @@ import { SETTLED } from "./samples.ts"
 
 function terminal(isTTY = true): Terminal & { readonly stdin: PassThrough; shown(): string } {
   const stdin = Object.assign(new PassThrough(), { isTTY })
-  const stderr = Object.assign(new PassThrough(), { isTTY })
+  const stderr = Object.assign(new PassThrough({ encoding: "utf8" }), { isTTY })
   return { stdin, stderr, shown: () => String(stderr.read() ?? "") }
 }
 

@@ -136,7 +136,7 @@ test.runIf(isPosix)(
 
 test("a refresh goes through the connections that the program has set up for its fetch", async () => {
   const { as, refresh, start } = await machine()
-  const name = Symbol.for("undici.globalDispatcher.1")
+  const name = Symbol.for("undici.globalDispatcher.2")
   await fetch(as.issuer)
   const usual = Reflect.get(globalThis, name) as { dispatch: (...given: unknown[]) => unknown }
   const dispatch = vi.fn<typeof usual.dispatch>((...given) => {

@@ -17,9 +17,10 @@ import { gzipSync } from "node:zlib"
 
 import { expect, onTestFinished, test } from "vitest"
 
+import { EMBEDDED_NODE } from "../../../src/io/machine/node-version.ts"
 import { installed } from "../../../test/process/registry.ts"
 import { directory } from "../../../test/session/profiles.ts"
-import { selfSigned } from "../../gateway/test/certificate.ts"
+import { BEHIND_PROXY, selfSigned } from "../../gateway/test/certificate.ts"
 
 const PROGRAM = `
   const { refreshOnce } = await import(${JSON.stringify(new URL("../src/index.ts", import.meta.url))})
@@ -136,8 +137,10 @@ async function lab(): Promise<Lab> {
 
 test("the sender sends through a SOCKS5 proxy", async () => {
   const { proxies, refresh, seen, urls } = await lab()
+  // Through SOCKS, Node's `fetch` can't reach an IP address with TLS.
+  const url = urls.https.replace("127.0.0.1", BEHIND_PROXY)
 
-  expect(await refresh(urls.https, { proxy: proxies.socks })).toEqual(KEPT)
+  expect(await refresh(url, { proxy: proxies.socks })).toEqual(KEPT)
   expect(seen).toEqual(["socks", FORM])
 })
 
@@ -173,31 +176,33 @@ test("nothing is sent again after a TLS alert that follows the request", async (
   expect(connections).toBe(1)
 })
 
-test("a server with only HTTP/2 gets no request from a Node without it", async () => {
-  const { refresh, seen, urls } = await lab()
+test("the sender speaks HTTP/2, and lets a proxy forward http:", async () => {
+  const { proxies, refresh, seen, urls } = await lab()
 
-  expect(await refresh(urls.onlyHttp2)).toEqual({ error: expect.stringMatching(/_PROTOCOL$/) })
-  expect(seen).toEqual([])
+  expect(await refresh(urls.onlyHttp2)).toEqual(KEPT)
+  expect(seen.splice(0)).toEqual([FORM])
+  expect(await refresh(urls.http, { proxy: proxies.forwarding })).toEqual(KEPT)
+  expect(seen.splice(0)).toEqual(["forwarding", FORM])
+  // Each server gets the request once, although the route changes after a redirect.
+  expect(await refresh(`${urls.https}?to=${urls.onlyHttp2}`)).toEqual(KEPT)
+  expect(seen.splice(0)).toEqual([FORM, FORM])
+  expect(await refresh(`${urls.onlyHttp2}?to=${urls.closed}`)).toEqual({ error: "ECONNREFUSED" })
+  expect(seen).toEqual([FORM])
 })
 
 test(
-  "on Node 26 the sender speaks HTTP/2, and lets a proxy forward http:",
+  "on the Node of an editor the sender works, and a server with only HTTP/2 gets no request",
   { tags: "full" },
   async ({ skip }) => {
     const home = directory()
-    skip(!installed(home, "node@26"), "the npm registry is not reached")
+    skip(!installed(home, `node@${EMBEDDED_NODE}.0`), "the npm registry is not reached")
     const [node = ""] = globSync(join(home, "node_modules/node/bin/node{,.exe}"))
-    const { proxies, refresh, seen, urls } = await lab()
+    const { refresh, seen, urls } = await lab()
 
-    expect(await refresh(urls.onlyHttp2, { node })).toEqual(KEPT)
-    expect(seen.splice(0)).toEqual([FORM])
-    expect(await refresh(urls.http, { node, proxy: proxies.forwarding })).toEqual(KEPT)
-    expect(seen.splice(0)).toEqual(["forwarding", FORM])
-    // Each server gets the request once, although the route changes after a redirect.
-    expect(await refresh(`${urls.https}?to=${urls.onlyHttp2}`, { node })).toEqual(KEPT)
-    expect(seen.splice(0)).toEqual([FORM, FORM])
-    const result = await refresh(`${urls.onlyHttp2}?to=${urls.closed}`, { node })
-    expect(result).toEqual({ error: "ECONNREFUSED" })
-    expect(seen).toEqual([FORM])
+    const refused = await refresh(urls.onlyHttp2, { node })
+
+    expect(refused).toEqual({ error: expect.stringMatching(/_PROTOCOL$/) })
+    expect(seen).toEqual([])
+    expect(await refresh(urls.https, { node })).toEqual(KEPT)
   },
 )

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 import { askSecret, answered, confirmed } from "../../src/terminal/confirm.ts"
 
 function terminal(): { stdin: PassThrough; stderr: PassThrough; shown: () => string } {
-  const stderr = new PassThrough()
+  const stderr = new PassThrough({ encoding: "utf8" })
   return { stdin: new PassThrough(), stderr, shown: () => String(stderr.read()) }
 }
 
