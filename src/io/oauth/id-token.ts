@@ -25,7 +25,8 @@ export function withServerTime(
  * Base64 or Latin-1. The signature may no longer match, so the result is only for checking the
  * claims. TLS vouches for them instead (OpenID Connect Core §3.1.3.7).
  */
-export function inStandardEncoding(idToken: string): string {
+export function inStandardEncoding(idToken: unknown): unknown {
+  if (typeof idToken !== "string") return idToken
   const recoded = (part: string): string =>
     Buffer.from(Buffer.from(part, "base64").toString()).toString("base64url")
   return idToken.split(".").map(recoded).join(".")

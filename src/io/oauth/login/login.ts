@@ -215,7 +215,8 @@ function withIdTokenIssuer(
 
 /** True if the response has an ID token that contains a nonce. */
 export async function hasNonce(answer: Response): Promise<boolean> {
-  return unverifiedJwtClaims((await peekJsonBody(answer))["id_token"])["nonce"] !== undefined
+  const { id_token: idToken } = await peekJsonBody(answer)
+  return unverifiedJwtClaims(inStandardEncoding(idToken))["nonce"] !== undefined
 }
 
 /** The function of oauth4webapi that checks the token response of a flow. */
@@ -234,12 +235,11 @@ export async function toLoginResponse(
 ): Promise<LoginResponse> {
   const body = await peekJsonBody(answer)
   const { id_token: idToken } = body
+  const recoded = inStandardEncoding(idToken)
   const readable =
-    typeof idToken === "string"
-      ? Response.json({ ...body, id_token: inStandardEncoding(idToken) }, answer)
-      : answer
+    recoded === idToken ? answer : Response.json({ ...body, id_token: recoded }, answer)
   const client = withServerTime(at.client, [...answer.headers])
-  const tokens = await check(withIdTokenIssuer(at, idToken), client, readable)
+  const tokens = await check(withIdTokenIssuer(at, recoded), client, readable)
   const clockOffsetMs = clockOffsetFromResponse(answer, issuedAtMs)?.offsetMs
   return { text: JSON.stringify({ ...tokens, id_token: idToken }), issuedAtMs, clockOffsetMs }
 }

@@ -304,14 +304,16 @@ test.each([
 ] as const)("a login accepts an ID token in %s", async (_, characters, alphabet) => {
   const body: Record<string, unknown> = { ...(TOKENS.body as object) }
   const at = await server([{ status: 200, body }])
-  const iat = Math.floor(Date.now() / 1_000)
-  // In standard Base64, three question marks in a row always give a slash.
-  const claims = { iss: at.server.issuer, sub: "zoë???", aud: "app", iat, exp: iat + 60 }
-  body["id_token"] = [{ alg: "RS256" }, claims, "x"]
-    .map((part) => Buffer.from(JSON.stringify(part), characters).toString(alphabet))
-    .join(".")
 
-  const { text } = await inBrowser(at)
+  const { text } = await inBrowser({ ...at, scope: "openid" }, (url) => {
+    const nonce = new URL(url).searchParams.get("nonce")
+    const iat = Math.floor(Date.now() / 1_000)
+    // In standard Base64, three question marks in a row always give a slash.
+    const who = { iss: `${at.server.issuer}/`, sub: "zoë???", aud: "app" }
+    body["id_token"] = [{ alg: "RS256" }, { ...who, nonce, iat, exp: iat + 60 }, "x"]
+      .map((part) => Buffer.from(JSON.stringify(part), characters).toString(alphabet))
+      .join(".")
+  })
 
   expect(JSON.parse(text)).toMatchObject({ refresh_token: "r", id_token: body["id_token"] })
 })
