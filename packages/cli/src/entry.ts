@@ -7,7 +7,7 @@
  */
 
 import {
-  INSTALL_NODE_HINT,
+  nodeUpdateHint,
   nodeVersionProblem,
   REQUIRED_NODE,
 } from "#internal/io/machine/node-version"
@@ -24,7 +24,7 @@ const LAST_MS = 3_000
 const problem = nodeVersionProblem(REQUIRED_NODE)
 if (problem !== null) {
   process.stderr.write(
-    `quorate: ${problem}\nhint: ${INSTALL_NODE_HINT}, or the quorate executable, which needs no Node\n`,
+    `quorate: ${problem}\nhint: ${nodeUpdateHint()}, or use the quorate executable, which needs no Node\n`,
   )
   process.exitCode = 2
 } else {

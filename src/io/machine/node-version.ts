@@ -12,8 +12,12 @@ export const REQUIRED_NODE = "26"
  */
 export const EMBEDDED_NODE = "24.11"
 
-/** npm's package `node` is no remedy, because its newest versions lack binaries for some systems. */
-export const INSTALL_NODE_HINT = "install a newer one from nodejs.org"
+/** Returns the remedy. Some runtimes bring their own Node, or only report a version of it. */
+export function nodeUpdateHint(versions: object = process.versions): string {
+  const host = ["Electron", "Bun", "Deno"].find((name) => name.toLowerCase() in versions)
+  // npm's package `node` is no remedy, because its newest versions lack binaries for some systems.
+  return host === undefined ? "install a newer one from nodejs.org" : `update ${host}`
+}
 
 /** Returns what to tell the user if Node is older than `oldest`, otherwise null. */
 export function nodeVersionProblem(

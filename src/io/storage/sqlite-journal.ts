@@ -164,10 +164,7 @@ const FORGET = `DELETE FROM attempt WHERE rowid IN
   (SELECT rowid FROM attempt WHERE phase = 'settled' ORDER BY at_ms DESC, rowid DESC LIMIT -1 OFFSET ?)`
 const INTEND = "INSERT OR REPLACE INTO intent (parent, proposal, at_ms) VALUES (?, ?, ?)"
 const INTENTS = "SELECT COUNT(*) AS n FROM intent WHERE parent = ? AND proposal = ?"
-/**
- * The inner SELECT gives each value a name, so that the condition can use it again. Node 22.19
- * doesn't support numbered parameters such as `?1`.
- */
+/** The inner SELECT gives each value a name, so that the condition can use it again. */
 const CLAIM = `INSERT INTO attempt (phase, at_ms, epoch, generation, parent, turn, attempt)
   SELECT 'sending', new.* FROM
     (SELECT ? AS at_ms, ? AS epoch, ? AS generation, ? AS parent, ? AS turn, ? AS attempt) AS new

@@ -2,7 +2,11 @@ import { expect, test } from "vitest"
 
 import packageJson from "../../../package.json" with { type: "json" }
 import refreshOnce from "../../../packages/refresh-once/package.json" with { type: "json" }
-import { nodeVersionProblem, REQUIRED_NODE } from "../../../src/io/machine/node-version.ts"
+import {
+  nodeUpdateHint,
+  nodeVersionProblem,
+  REQUIRED_NODE,
+} from "../../../src/io/machine/node-version.ts"
 
 test("both packages require the Node that the command checks for", () => {
   for (const { engines } of [packageJson, refreshOnce])
@@ -18,4 +22,10 @@ test("an older Node is rejected by name, and no newer one", () => {
     expect(nodeVersionProblem("24.11", version)).not.toBeNull()
   for (const version of ["24.11.0", "24.23.0", "25.0.0", "100.1.0"])
     expect(nodeVersionProblem("24.11", version)).toBeNull()
+})
+
+test("the remedy names the runtime that brings its own Node", () => {
+  expect(nodeUpdateHint({ node: "22.20.0" })).toContain("nodejs.org")
+  expect(nodeUpdateHint({ node: "22.20.0", electron: "39.0.0" })).toBe("update Electron")
+  expect(nodeUpdateHint({ node: "24.3.0", bun: "1.3.0" })).toBe("update Bun")
 })
