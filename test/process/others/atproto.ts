@@ -65,7 +65,7 @@ async function agree(provider: OAuthProvider, url: URL): Promise<Response> {
   const about = { ipAddress: "127.0.0.1", userAgent: "test", port: 0 }
   const { parameters } = await provider.requestManager.get(uri, device, clientId)
   const client = await provider.clientManager.getClient(clientId)
-  const code = await provider.requestManager.setAuthorized(uri, client, ACCOUNT, device, about)
+  const { code } = await provider.requestManager.setAuthorized(uri, client, ACCOUNT, device, about)
   const to = new URL(parameters.redirect_uri ?? "")
   const answer = { code, state: parameters.state ?? "", iss: provider.issuer }
   for (const [name, value] of Object.entries(answer)) to.searchParams.set(name, value)
