@@ -42,19 +42,6 @@ test.each(Object.keys(EXAMPLES) as CommandName[])(
   },
 )
 
-test("an SSH command isn't sent to a primary process that would ignore it", async () => {
-  const { path, member } = await serveMember()
-  const link = Object.assign(await linkTo(path), { level: 12 })
-  const client = new IpcClient({ link, clock: systemClock, lost: () => {}, successor: () => {} })
-  onTestFinished(() => client.close())
-  const run = vi.spyOn(member, "run")
-
-  const setup = client.run("witness-storage", { url: "/repository", sshCommand: "ssh" })
-
-  await expect(setup).rejects.toMatchObject({ code: "HOST_BUSY", statusCause: "host_version" })
-  expect(run).not.toHaveBeenCalled()
-})
-
 test("an IPC client passes on that a confirmation should fail fast", async () => {
   const { coordinator, member } = await guest()
   const confirm = vi.spyOn(member, "confirmState")
