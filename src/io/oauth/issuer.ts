@@ -8,6 +8,7 @@
  */
 
 import { unverifiedJwtClaims } from "../../core/oauth/answers/lifetime.ts"
+import { ENTRA_HOST } from "../../core/oauth/servers/entra.ts"
 
 const TENANT = /\/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})(?:\/|$)/i
 /**
@@ -15,15 +16,13 @@ const TENANT = /\/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})(?:\/|$)/i
  * it.
  */
 const ANY_TENANT = /\/%7Btenantid%7D(?:\/|$)/i
-/** The hosts of Entra ID: worldwide, for the US government, and in China. */
-const ENTRA = /^login\.(?:microsoftonline\.(?:com|us)|partner\.microsoftonline\.cn)$/
 /** The issuer in tokens from the older endpoints of Entra ID. */
 const ENTRA_ISSUER = "https://sts.windows.net"
 /** The first segment of a path at Entra ID: a word for several tenants, B2C's `tfp`, or a domain. */
 const TENANT_ALIAS = /^(?:common|organizations|consumers|tfp|(?:[a-z\d-]+\.)+[a-z][a-z\d-]+)$/i
 
 export function isEntra(hostname: string): boolean {
-  return ENTRA.test(hostname)
+  return ENTRA_HOST.test(hostname)
 }
 
 /** True on Entra ID's hosts, and for its forms of a path, which custom domains have too. */

@@ -39,6 +39,8 @@ test.each([
   ["https://as.example/tfp/contoso/B2C_1_login/v2.0", true],
   ["https://as.example/contoso.onmicrosoft.com/B2C_1_login/v2.0", true],
   [`https://as.example/${TENANT}/v2.0`, true],
+  ["https://login.sovcloud-identity.de/prod", true],
+  ["https://login.sovcloud-identity.sg/prod", true],
   ["https://as.example", false],
   ["https://as.example/realms/prod", false],
   ["https://as.example/realms/common", false],

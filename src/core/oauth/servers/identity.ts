@@ -1,5 +1,6 @@
 /** Known servers that log users in to other applications. */
 
+import { ENTRA_HOST } from "./entra.ts"
 import { type KnownServer, NANGO_SOURCE } from "./known-server.ts"
 
 const ENTRA = "MicrosoftDocs/entra-docs docs/identity-platform"
@@ -37,7 +38,7 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
   },
   {
     name: "Microsoft Entra ID",
-    host: /^(?:login\.(?:microsoftonline\.(?:com|us)|partner\.microsoftonline\.cn)|sts\.windows\.net)$/,
+    host: new RegExp(`${ENTRA_HOST.source}|^sts\\.windows\\.net$`),
     scope: "openid offline_access",
     hasEndpointAsAudience: true,
     repeatsScope: true,
@@ -54,6 +55,7 @@ export const IDENTITY_PROVIDERS: readonly KnownServer[] = [
     from: [
       `${ENTRA}/v2-oauth2-auth-code-flow.md`,
       `${ENTRA}/authentication-national-cloud.md`,
+      "AzureAD/microsoft-authentication-library-for-js AuthorityMetadata.ts: the other clouds",
       `${ENTRA}/refresh-tokens.md: old ones are not revoked when used`,
       `${ENTRA}/reply-url.md: its page refuses http://127.0.0.1`,
       "learn.microsoft.com 'Microsoft identity platform application authentication certificate credentials'",
