@@ -5,7 +5,6 @@
  */
 
 import { isQuorateError } from "#base/errors"
-import type { KeyLocation } from "#base/key-location"
 import { machineLock } from "#system/lock"
 import { type KeepAccessToken, loginOrKeepAccessToken } from "#plugin/handover"
 import { describeStage, type StageDescription } from "#api/describe"
@@ -13,7 +12,7 @@ import { describeError } from "#api/describe-error"
 import { openSession } from "#api/open"
 import { wasAdmitted } from "#plugin/inspect"
 import type { ClusterStatus, LoginOptions, LoginStep } from "#api/types"
-import { findLogin, type FoundLogin, type ServerHints } from "./find-login.ts"
+import { findLogin, type FoundLogin } from "./find-login.ts"
 import { finishJoin } from "./finish-join.ts"
 import {
   type ChosenClient,
@@ -23,30 +22,11 @@ import {
   reuseOrReplaceClient,
 } from "./own-client.ts"
 import type { LoginProgress, LoginFolder, RemoteRecord } from "./login-folder.ts"
-import type { LoginRequirements } from "./shared-login.ts"
-import { loginIdentityOptions, type RedirectChoice, redirectUris } from "./redirect-ports.ts"
+import type { RemoteLoginOptions } from "./login-options.ts"
+import { loginIdentityOptions, redirectUris } from "./redirect-ports.ts"
 import { deleteAccessOnlyLogin, saveAccessOnlyLogin, readAccessOnlyLogin } from "./short-login.ts"
 import { isClientUnknown } from "./unknown-client.ts"
 import { endUnusedLogins } from "./unused-logins.ts"
-
-export interface RemoteLoginOptions extends RedirectChoice, ServerHints, LoginRequirements {
-  /** More client metadata for the registration (RFC 7591). */
-  readonly metadata?: Readonly<Record<string, unknown>> | undefined
-  /**
-   * Either in the browser, or with a code on another device.
-   *
-   * @defaultValue the browser if there is a display
-   */
-  readonly way?: "browser" | "device" | undefined
-  readonly openBrowser?: LoginOptions["openBrowser"]
-  /** Where the key of a new profile is kept, as in `SessionOptions.key`. */
-  readonly key?: KeyLocation | undefined
-  /**
-   * True if the user has asked for this login. It is then made whenever the status advises one.
-   * A bridge must open no page while the server may just be down.
-   */
-  readonly isRequested?: boolean | undefined
-}
 
 export type LoginResult =
   | "done"

@@ -11,34 +11,10 @@ import { dirname, join } from "node:path"
 import { tryOrNull } from "#base/errors"
 import { shownUrl } from "#base/shown-url"
 import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
-import type { ClientAuthentication } from "#oauth/types"
 import { fileVersion } from "#files/file-version"
 import { replaceFile } from "#files/name-draft"
 import { defaultProfileDirectory } from "#profile"
-import type { RedirectChoice } from "./redirect-ports.ts"
-
-/** A client that the user registered. */
-export interface OwnClient {
-  readonly clientId: string
-  readonly clientSecret?: string | undefined
-  readonly clientAuthentication?: ClientAuthentication | undefined
-}
-
-/** A remote server as the user names it. Under another name it gets another login. */
-export interface RemoteName {
-  readonly url: string
-  /** Set for a second login at the same server. */
-  readonly account?: string | undefined
-  /**
-   * The resource that tokens are requested for (RFC 8707), or null for none.
-   *
-   * @defaultValue the server's name for itself
-   */
-  readonly resource?: string | null | undefined
-  readonly client?: OwnClient | undefined
-  /** Further parameters for the authorization request. */
-  readonly parameters?: Readonly<Record<string, string>> | undefined
-}
+import type { RedirectChoice, RemoteName } from "./remote-name.ts"
 
 /** What this machine knows about the server and its login. Only its URLs may contain secrets. */
 export interface RemoteRecord {

@@ -8,10 +8,11 @@ import { isRegistered, registerClient } from "./registration.ts"
 import { canShowBrowser } from "#system/browser"
 import { hostName } from "#system/names"
 import type { FoundLogin } from "./find-login.ts"
-import type { RemoteLoginOptions } from "./log-in.ts"
-import type { OwnClient, LoginFolder } from "./login-folder.ts"
+import type { RemoteLoginOptions } from "./login-options.ts"
+import type { LoginFolder } from "./login-folder.ts"
 import { LOGIN_TIMEOUT_MS } from "#internal/session/features/login/time-limit"
 import { redirectUris } from "./redirect-ports.ts"
+import type { OwnClient } from "./remote-name.ts"
 
 /** The client for a login, and the profile that has it. */
 export interface ChosenClient extends OwnClient {

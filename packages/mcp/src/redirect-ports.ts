@@ -2,17 +2,7 @@
 
 import { hash } from "node:crypto"
 
-import type { RemoteName } from "./login-folder.ts"
-
-export interface RedirectChoice extends RemoteName {
-  /** @defaultValue a port that depends on the server */
-  readonly port?: number | undefined
-  /** @defaultValue `127.0.0.1`, or `localhost` for a client that the user registered */
-  readonly host?: string | undefined
-  readonly callbackPath?: string | undefined
-  /** The user's own client ID metadata document. */
-  readonly metadataUrl?: string | undefined
-}
+import type { RedirectChoice } from "./remote-name.ts"
 
 /**
  * Everything that distinguishes a login from others at the same server, without the client's

@@ -3,7 +3,8 @@
 import { onTestFinished, vi } from "vitest"
 
 import { HttpClient } from "../src/http-client.ts"
-import { logIn, type RemoteLoginOptions } from "../src/log-in.ts"
+import { logIn } from "../src/log-in.ts"
+import type { RemoteLoginOptions } from "../src/login-options.ts"
 import type { LoginFolder } from "../src/login-folder.ts"
 import { SharedLogin, type LoginRequirements } from "../src/shared-login.ts"
 import { openSession } from "../../../src/index.ts"
