@@ -5,6 +5,7 @@
  * The build runs on the system that the file is for.
  */
 
+import { execFileSync } from "node:child_process"
 import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join, resolve } from "node:path"
 
@@ -62,6 +63,8 @@ makeExecutable(executable, {
   mainScript: await bootScript(null),
   assets: { ...assets, ...filesIn(compiled) },
 })
+say("Loading the keychain's native code")
+execFileSync(executable, ["--quorate-program=load-keyring"], { stdio: "inherit" })
 const licences = join(PARTS, "third-party-licenses.txt")
 const native = [join(KEYRING, "keyring"), keyring.directory]
 const texts = [licencesOf([metafile]), ...native.map(licenceOf), nodeLicence()]

@@ -1,18 +1,19 @@
 /**
  * The first step of `npm start` and `npm test`: installs the packages that package-lock.json names,
- * unless they are there, and builds what has changed. A newcomer's own Node runs this file, which
- * may be too old for all the other files here.
+ * unless they are there, and builds what has changed. It is JavaScript, so that a Node that is too
+ * old for the other files can run it and say so.
+ *
+ * With `--installed` it only builds. That is the `postprepare` script, which npm runs only for the
+ * project that it installs into. Users of the tarball would be asked to approve a `prepare` script.
  */
 
 import { spawn } from "node:child_process"
+import { once } from "node:events"
 import { existsSync, readFileSync } from "node:fs"
 import { createInterface } from "node:readline"
 
-import { isNodeMissing, NODE_PROBLEM, restoreNodeCommand } from "./node/own.mjs"
-
 /** npm's own record of what it has installed. */
 const INSTALLED = "node_modules/.package-lock.json"
-const BUILD = "node scripts/prepare.mjs --installed"
 const LOOK_MS = 500
 /**
  * Where nothing can be drawn over, such as in a log, there is a new line only at each of these
@@ -21,53 +22,73 @@ const LOOK_MS = 500
 const STEP_PERCENT = 25
 const WIDTH = 40
 
-const locked = Object.entries(packagesOf("package-lock.json")).filter(([path]) =>
+const required = Number(readJson("package.json").engines.node.replace(">=", ""))
+const running = process.versions.node
+if (parseInt(running) < required)
+  fail(`quorate needs Node ${required} or later, and this is ${running}.`)
+
+const locked = Object.entries(readJson("package-lock.json").packages).filter(([path]) =>
   path.startsWith("node_modules/"),
 )
-const installed = existsSync(INSTALLED) ? packagesOf(INSTALLED) : {}
-// Optional packages may be for another system.
-const isInstalled = locked.every(([path, { optional, version }]) =>
-  path in installed ? installed[path].version === version : optional,
-)
-// This comes first, because npm would fetch the checkout's Node again if its command is missing.
-restoreNodeCommand()
-if (isInstalled && isNodeMissing()) fail(NODE_PROBLEM)
-else if (isInstalled) run(BUILD, "inherit")
-else {
-  process.stdout.write("Setting up this checkout, once. It takes some minutes.\n")
-  const progress = showProgress()
-  // With `ignore-scripts`, npm doesn't run the second step by itself.
-  const npm = run(`npm install --no-progress --loglevel=http && ${BUILD}`, "pipe")
-  const errors = []
-  createInterface({ input: npm.stderr }).on("line", (line) => {
-    if (line.startsWith("npm http")) progress.lookedUp()
-    // Most warnings are about Node, which npm installs as well.
-    else if (!/^npm (?:warn|notice)/i.test(line)) errors.push(`${line}\n`)
-  })
-  npm.on("close", () => {
-    progress.stop()
-    // If npm couldn't install the other packages either, its own errors say why.
-    if (existsSync("node_modules/esbuild") && isNodeMissing()) fail(NODE_PROBLEM)
-    else process.stderr.write(errors.join(""))
-  })
+// Node 12 can't parse a top-level `await`, and Debian 11 and Ubuntu 22.04 have that version.
+void main()
+
+async function main() {
+  if (!process.argv.includes("--installed") && !isInstalled()) await install()
+  if (existsSync("node_modules/esbuild")) {
+    const { linkCommand } = await import("./build.ts")
+    linkCommand()
+  } else if (areToolsOmitted()) {
+    process.stderr.write("quorate isn't built without its development packages.\n")
+  } else {
+    fail(
+      `quorate can't be built: its development packages are missing. Run \`npm install\` in ${process.cwd()}`,
+    )
+  }
 }
 
-function packagesOf(lockFile) {
-  return JSON.parse(readFileSync(lockFile, "utf8")).packages
+function readJson(path) {
+  return JSON.parse(readFileSync(path, "utf8"))
 }
 
 function fail(line) {
   process.stderr.write(`${line}\n`)
-  process.exitCode = 1
+  process.exit(1)
 }
 
-/**
- * npm is a script on Windows, which only a shell starts. The shell also finds the checkout's own
- * Node first.
- */
-function run(command, stderr) {
-  const child = spawn(command, { shell: true, stdio: ["inherit", "inherit", stderr] })
-  return child.on("close", (code) => (process.exitCode = code ?? 1))
+function isInstalled() {
+  const installed = existsSync(INSTALLED) ? readJson(INSTALLED).packages : {}
+  // Optional packages may be for another system.
+  return locked.every(([path, { optional, version }]) =>
+    path in installed ? installed[path].version === version : optional,
+  )
+}
+
+function areToolsOmitted() {
+  const { NODE_ENV, npm_config_dry_run, npm_config_package_lock_only } = process.env
+  // npm sets NODE_ENV for `--omit=dev`.
+  return (
+    NODE_ENV === "production" || [npm_config_dry_run, npm_config_package_lock_only].includes("true")
+  )
+}
+
+async function install() {
+  process.stdout.write("Setting up this checkout, once. It takes some minutes.\n")
+  const progress = showProgress()
+  // npm is a script on Windows, which only a shell starts.
+  const npm = spawn("npm install --no-progress --loglevel=http", {
+    shell: true,
+    stdio: ["inherit", "inherit", "pipe"],
+  })
+  const errors = []
+  createInterface({ input: npm.stderr }).on("line", (line) => {
+    if (line.startsWith("npm http")) progress.lookedUp()
+    // This log level adds the warnings that `.npmrc` turns off.
+    else if (!/^npm (?:warn|notice)/i.test(line)) errors.push(line)
+  })
+  const [code] = await once(npm, "close")
+  progress.stop()
+  if (code !== 0) fail(errors.join("\n"))
 }
 
 /**

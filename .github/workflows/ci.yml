@@ -10,9 +10,9 @@ jobs:
     timeout-minutes: 90
     steps:
       # The tests against the previous release build it from the history.
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: .ci/run
 
@@ -24,9 +24,9 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       - run: npm run check
@@ -44,8 +44,8 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       # Nothing is installed yet.
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm run trial

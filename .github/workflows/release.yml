@@ -1,6 +1,6 @@
 # Builds the `quorate` executable on each system and attaches it to the release of a tag such as v0.8.0. A security release of Node
-# needs a new release of quorate, because the executable contains Node: update scripts/node/package.json, raise the version,
-# and push its tag. A manual run only builds the files and keeps them as artifacts.
+# needs a new release of quorate, because the executable contains Node: raise the version, and push its tag.
+# A manual run only builds the files and keeps them as artifacts.
 name: release
 on: { push: { tags: ["v*"] }, workflow_dispatch: {} }
 permissions: { contents: read }
@@ -15,10 +15,10 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
-      - uses: actions/setup-node@v6
-        with: { node-version: 26 }
+      - uses: actions/setup-node@v7
+        with: { node-version: 26, check-latest: true }
       - run: npm ci
       - run: npm run executable
       - run: node scripts/audit.ts
@@ -46,7 +46,7 @@ jobs:
     runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with: { path: files, merge-multiple: true }
       - run: cat files/SHA256SUMS-* > files/SHA256SUMS && rm files/SHA256SUMS-*
       - run: gh release create "$GITHUB_REF_NAME" files/* --verify-tag --generate-notes --repo "$GITHUB_REPOSITORY"

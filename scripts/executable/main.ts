@@ -21,6 +21,8 @@ export const main = async (argv: readonly string[]): Promise<number> =>
 export const programs: Readonly<Record<string, () => Promise<unknown>>> = {
   committer: () => import("../../src/session/process/committer.ts"),
   "keychain-program": () => import("../../src/io/machine/keys/keychain-program.ts"),
+  /** For the build: fails unless the keychain's native code loads. It asks no keychain. */
+  "load-keyring": () => import("./keyring.ts"),
   /** Runs the program in its standard input, as `node -` does. */
   stdin: async () => {
     const text = readFileSync(0, "utf8")
