@@ -13,7 +13,8 @@ import { machineMs } from "../cluster/harness/protocol.ts"
 import { ClientWithoutCluster } from "./bare.ts"
 import { Broker } from "./rivals/broker.ts"
 import { Carrier } from "./rivals/carrier.ts"
-import { openRival, type Rival, type RivalPlace } from "./rivals/rival.ts"
+import { openRival } from "./rivals/open.ts"
+import type { Rival, RivalPlace } from "./rivals/rival.ts"
 
 export type CrowdOrder =
   | { readonly type: "open"; readonly options: SessionOptions }

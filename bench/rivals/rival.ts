@@ -4,10 +4,6 @@
  * of them only `careful` can tell after a crash whether the refresh token was sent.
  */
 
-import { ClientWithoutCluster } from "../bare.ts"
-import { BrokerClient } from "./broker.ts"
-import { PolledLock } from "./polled-lock.ts"
-
 export interface RivalPlace {
   /**
    * `alone`: the process refreshes for itself and shares nothing. `careful`: a broker that sends
@@ -35,21 +31,4 @@ export const RIVAL_NAMES: Readonly<Record<RivalPlace["type"], string>> = {
 export interface Rival {
   /** Resolves when this process has a newer token than before the call. */
   refresh(): Promise<unknown>
-}
-
-export async function openRival(place: RivalPlace): Promise<Rival> {
-  switch (place.type) {
-    case "alone":
-      return new ClientWithoutCluster(place.tokenUrl, place.clientId, place.at)
-    case "broker":
-    case "careful":
-      return BrokerClient.open(place.at)
-    case "sqlite":
-      return new PolledLock(place)
-    case "redis":
-      // Loaded only for this way, so that the other measurements do not pay for it.
-      return (await import("./redis-lock.ts")).RedisLock.open(place)
-    default:
-      return place.type satisfies never
-  }
 }

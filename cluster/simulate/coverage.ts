@@ -3,7 +3,7 @@
  * doesn't count.
  */
 
-import { EXCEPTIONS } from "./story/exceptions.ts"
+import { EXCEPTIONS } from "./story/exception-names.ts"
 import { unreached } from "./story/reach.ts"
 import type { SimulationReport } from "./story/story.ts"
 

@@ -8,8 +8,16 @@ import type { RefreshWorker } from "../../../src/core/ports/refresh-worker.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
 import { NO_ATTEMPT, type WorkerSlot } from "../../../packages/fleet/src/member/worker-slots.ts"
 import { SimulatedRefreshWorker } from "../world/refresh-worker.ts"
+import type { RequestWorld } from "../world/request.ts"
 import { type MemoryDisk, memoryDisk } from "../world/storage.ts"
-import type { FleetProcess, FleetWorld } from "./world.ts"
+
+type DirectoryWorld = RequestWorld<Directory> & { wallMs(): number }
+
+/** The process that uses a directory. */
+interface User {
+  readonly network: string
+  crash(): void
+}
 
 export interface DirectoryOptions {
   readonly name: string
@@ -21,20 +29,20 @@ export interface DirectoryOptions {
 
 /** What a process needs to open the directory. */
 export interface Opener {
-  readonly process: FleetProcess
+  readonly process: User
   readonly clock: Clock
   readonly life: object
 }
 
 export class Directory {
   readonly name: string
-  readonly #world: FleetWorld
+  readonly #world: DirectoryWorld
   readonly #options: DirectoryOptions
   readonly #worker: SimulatedRefreshWorker<Directory>
   #disk: MemoryDisk = memoryDisk()
   #opener: Opener | null = null
 
-  constructor(world: FleetWorld, options: DirectoryOptions) {
+  constructor(world: DirectoryWorld, options: DirectoryOptions) {
     this.name = options.name
     this.#world = world
     this.#options = options
@@ -66,7 +74,7 @@ export class Directory {
     this.#opener?.process.crash()
   }
 
-  isOf(process: FleetProcess): boolean {
+  isOf(process: User): boolean {
     return this.#opener?.process === process
   }
 

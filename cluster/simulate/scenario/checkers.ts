@@ -7,7 +7,7 @@
 import { channel } from "node:diagnostics_channel"
 
 import { StandbyInvariants } from "../availability/invariants.ts"
-import type { Invariant } from "../story/checking.ts"
+import type { Invariant } from "../story/invariants.ts"
 import type { Rules } from "../story/invariants.ts"
 import { StoryRecord } from "../story/record.ts"
 import type { Observer } from "../story/tally.ts"

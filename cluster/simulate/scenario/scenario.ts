@@ -24,7 +24,7 @@ import {
   type Minted,
   simulatedLoginRequests,
 } from "../availability/login-requests.ts"
-import type { Invariant } from "../story/checking.ts"
+import type { Invariant } from "../story/invariants.ts"
 import { nameOf, printVersion } from "../story/invariants.ts"
 import { loginAnswer, providerSettings } from "../story/login.ts"
 import type { StoryRecord } from "../story/record.ts"

@@ -9,7 +9,7 @@ import { randomIntBelow, randomBetween } from "../../../src/core/base/random.ts"
 import { pick } from "../world/pick.ts"
 import { MINUTE_MS, REFRESHED_MS, type Scenario } from "../scenario/scenario.ts"
 import { beginDay, drawScenario, endsWell, FOUND_MS } from "./script.ts"
-import type { SideStory } from "./side-stories.ts"
+import type { SideStory } from "./side-story.ts"
 
 export const BAD_DAYS: Readonly<Record<string, SideStory>> = {
   writtenOff: (random, observer) => writtenOff(drawScenario(random, { observer })),

@@ -1,20 +1,10 @@
 /** What the checkers of one cluster share. */
 
-import type { World } from "../world/world.ts"
 import type { Exceptions } from "./exceptions.ts"
-import type { Rules } from "./invariants.ts"
+import type { Invariant, Rules } from "./invariants.ts"
 import type { LogReader } from "./log-reader.ts"
 import type { Quorums } from "./quorums.ts"
-
-/** The parts of a world that the rules read. `members` are those of one cluster. */
-export type Watched = Pick<
-  World,
-  "coming" | "members" | "network" | "programs" | "replicas" | "scheduler" | "server"
-> &
-  Partial<Pick<World, "absentFounder" | "storage">>
-
-/** The number of a rule in `docs/internals/invariants.md`, or the name of another one. */
-export type Invariant = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | "no false copy"
+import type { Watched } from "./watched.ts"
 
 export interface Checking {
   readonly rules: Rules

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util"
 
 import { isQuorum } from "../../../src/core/raft/quorum.ts"
 import type { SimulatedMember } from "../world/watch.ts"
-import type { Watched } from "./checking.ts"
+import type { Watched } from "./watched.ts"
 import { persistedOf, votersOf } from "./log-reader.ts"
 
 /** The result of an attempt to reach a quorum holds for 30 s, on a clock that may be slow. */

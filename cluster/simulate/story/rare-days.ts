@@ -13,7 +13,7 @@ import {
   type ScenarioOptions,
 } from "../scenario/scenario.ts"
 import { beginDay, drawScenario, endsByAdvice, endsWell, FOUND_MS, useTokensFor } from "./script.ts"
-import type { SideStory } from "./side-stories.ts"
+import type { SideStory } from "./side-story.ts"
 import type { Observer } from "./tally.ts"
 
 export const RARE_DAYS: Readonly<Record<string, SideStory>> = {

@@ -5,8 +5,7 @@
 
 import { parseCause } from "../../../src/core/refresh/causes.ts"
 import type { LogEntry } from "../../../src/core/refresh/types.ts"
-import type { Invariant } from "./checking.ts"
-import type { SendReason } from "./invariants.ts"
+import type { Invariant, SendReason } from "./invariants.ts"
 
 export type Counts = Record<string, number>
 
@@ -18,7 +17,7 @@ export function count(counts: Counts, name: string, by = 1): void {
 export interface Observer {
   /** How often each rule of `reach.ts` was reached. */
   readonly reached: Counts
-  /** How often each exception of `exceptions.ts` was used. */
+  /** How often each exception of `exception-names.ts` was used. */
   readonly exceptions: Counts
   note(line: string): void
   /** Called with each violation. Some rules, such as those of the pace, have no number. */
