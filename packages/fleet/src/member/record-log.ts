@@ -31,9 +31,6 @@ import {
 } from "./compare-records.ts"
 import { readStoreRunId, LOST_RECORD_RUN_ID_PREFIX } from "./store-run.ts"
 
-/** What identifies this process in a claim. */
-export type Claimant = Pick<SenderClaim, "host" | "run">
-
 interface RecordLogOptions extends Pick<
   FleetLoginOptions,
   "store" | "name" | "records" | "clock" | "claimant" | "runIds" | "server" | "lockOrder"

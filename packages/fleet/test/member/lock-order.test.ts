@@ -1,7 +1,7 @@
 import { expect, test } from "vitest"
 
 import { seededRandom } from "../../../../src/core/base/random.ts"
-import { LockContentionTracker } from "../../src/member/lock-order.ts"
+import { LockContentionTracker } from "../../src/member/lock-contention.ts"
 
 test("a process asks the store about one login after the other", async () => {
   const order = new LockContentionTracker(seededRandom(1))
