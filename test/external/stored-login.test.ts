@@ -96,6 +96,22 @@ test("a gateway that is stopped during a refresh waits for the response and save
   expect(one.server.counters()).toMatchObject({ posts: 1, tokensSentTwice: 0 })
 })
 
+test("in a Redis that may evict, only `status`, `doctor` and `logout` work unasked", async () => {
+  const { logIn, one, redis } = await labWithStore()
+  await logIn("default")
+  await redis.admin("CONFIG", "SET", "maxmemory", "64mb", "maxmemory-policy", "allkeys-lru")
+
+  expect((await one.run("token")).stderr).toContain("QUORATE_ACCEPT_DATA_LOSS=1")
+  expect((await one.run("status")).stdout).toMatch(/Ready.*may evict/s)
+  expect((await one.json("doctor")).value["checks"]).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ name: "settings", result: "fault" }),
+      expect.objectContaining({ name: "login", result: "ok" }),
+    ]),
+  )
+  expect(await one.run("logout")).toMatchObject({ code: 0 })
+})
+
 test("with a login in a store, each command works or says why it does not", async () => {
   const { logIn, one } = await labWithStore()
   await logIn("default")

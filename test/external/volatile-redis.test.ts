@@ -1,17 +1,23 @@
 // A Redis with neither an append-only file nor a replica returns to its snapshot after a crash, and
-// the fleet would then send a rotated refresh token.
+// the fleet would then send a rotated refresh token. One that evicts any key loses the whole login.
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { type RedisServer, redisServer } from "../../cluster/stores/redis-server.ts"
+import { openFleet } from "../../packages/fleet/src/fleet.ts"
+import { sessionOf } from "../../packages/fleet/src/open.ts"
+import { parseFleetOptions } from "../../packages/fleet/src/wire/options.ts"
 import { openAccounts, openSession } from "../../src/index.ts"
 import { server } from "../session/profiles.ts"
 
 const REFUSED = {
   code: "STORE_UNUSABLE",
   statusCause: "store_unsecured",
-  hint: expect.stringMatching(/appendonly yes.*`replicas: 0`/),
+  hint: expect.stringMatching(/add a replica.*appendonly yes.*`acceptDataLoss: true`/),
 }
+
+const EVICTING = ["--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru"]
+const EVICTS = { ...REFUSED, hint: expect.stringMatching(/noeviction.*`acceptDataLoss: true`/) }
 
 async function started(...settings: readonly string[]): Promise<RedisServer> {
   const redis = await redisServer("--repl-diskless-sync-delay", "0", ...settings)
@@ -81,8 +87,57 @@ test("a replica is enough, and the fleet still opens while it is away", async ()
   await expect(open()).resolves.toBeDefined()
 })
 
+test("a Redis that may evict is refused, also with `replicas: 0`", async () => {
+  const { open, options, redis } = await fleet(...EVICTING)
+
+  await expect(open()).rejects.toMatchObject(EVICTS)
+  await expect(open({ replicas: 0 })).rejects.toMatchObject(EVICTS)
+  await expect(openAccounts(options)).rejects.toMatchObject(EVICTS)
+
+  await redis.admin("CONFIG", "SET", "maxmemory", "0")
+  await open()
+  await redis.admin("CONFIG", "SET", "maxmemory", "64mb", "maxmemory-policy", "volatile-lru")
+  await open()
+})
+
+test("once Redis may evict, refreshes go on, and a refused process empties the spool", async () => {
+  const { as, open, options, redis } = await fleet()
+  const session = await open()
+  await session.login({ tokens: await as.mint() })
+  await redis.admin("CONFIG", "SET", "maxmemory", "64mb", "maxmemory-policy", "allkeys-lru")
+  await expect(session.login()).rejects.toMatchObject(EVICTS)
+  expect((await session.getToken({ mode: "force" })).generation).toBe(2)
+  await session.close()
+  const killed = await openFleet(parseFleetOptions(options, false), null)
+  const left = await sessionOf(killed, "default", () => {})
+  onTestFinished(() => left.close())
+  as.knobs.delayAfterCommitMs = 300
+  left.getToken({ mode: "force" }).catch(() => {})
+  await expect.poll(() => as.counters().posts).toBe(2)
+  await killed.close()
+
+  await expect(openAccounts(options)).rejects.toMatchObject(EVICTS)
+
+  const elsewhere = await open({ acceptDataLoss: true, spool: false })
+  expect((await elsewhere.getToken()).generation).toBe(3)
+})
+
+test("`acceptDataLoss` accepts both risks, and refreshes still wait for replicas", async () => {
+  const { as, open } = await fleet("--appendonly", "no", ...EVICTING)
+  const session = await open({ acceptDataLoss: true })
+  await session.login({ tokens: await as.mint() })
+  expect((await session.getToken({ mode: "force" })).generation).toBe(2)
+  await session.close()
+
+  const waiting = await open({ acceptDataLoss: true, replicas: 1 })
+
+  await expect(waiting.getToken({ mode: "force", failFast: true })).rejects.toMatchObject({
+    statusCause: "store_unsecured",
+  })
+})
+
 test("a Redis that doesn't report its settings is used", async () => {
-  const { as, open, redis } = await fleet("--appendonly", "no")
+  const { as, open, redis } = await fleet("--appendonly", "no", ...EVICTING)
   await redis.admin("ACL", "SETUSER", "app", "on", ">x", "~*", "&*", "+@all", "-info")
   const session = await open({ redis: redis.url.replace("//", "//app:x@") })
 

@@ -119,7 +119,7 @@ export function buildCommandParser(
     }
     if (remote !== undefined) nameMcpLogin(output, remote)
     else if (account !== undefined) output.nameLogin(account)
-    return { output, signal, store, profile }
+    return { output, signal, store, profile, isAnyStore: ["status", "logout"].includes(command) }
   }
   program.hook("preAction", (_, action) => {
     const parent = action.parent === null || action.parent === program ? action : action.parent
@@ -183,6 +183,7 @@ Environment variables:
   QUORATE_STORE          URL of the store that holds the login; may contain a password
   QUORATE_KEY            the key for that store, or file:/PATH or command:/PATH
   QUORATE_PREFIX, QUORATE_SPOOL, QUORATE_REPLICAS, QUORATE_LISTEN: the store's other options
+  QUORATE_ACCEPT_DATA_LOSS  1 uses a Redis that may lose the login
   QUORATE_LOG            log level, info or debug; logs go to stderr
   QUORATE_DEBUG          1 prints the stack trace of an internal error
   HTTPS_PROXY, NO_PROXY  http://USER:PASSWORD@HOST:PORT; hosts that bypass the proxy

@@ -63,6 +63,7 @@ export function resolveFleetOptions(
   }
   // The store's other options. Containers get them as environment variables.
   const {
+    QUORATE_ACCEPT_DATA_LOSS: acceptDataLoss,
     QUORATE_LISTEN: listen,
     QUORATE_PREFIX: prefix,
     QUORATE_REPLICAS: replicas,
@@ -74,6 +75,7 @@ export function resolveFleetOptions(
     ...(prefix && { prefix }),
     ...(spool && { spool: spool !== "false" && spool }),
     ...(replicas && { replicas: Number(replicas) }),
+    ...(/^(?:1|true)$/.test(acceptDataLoss ?? "") && { acceptDataLoss: true }),
     ...(listen && { listen }),
   }
   // The variable contains the key itself, or says where it is.

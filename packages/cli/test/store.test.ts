@@ -49,6 +49,16 @@ test("the command looks for a fleet's login under the prefix in QUORATE_PREFIX",
   expect(resolveFleetOptions({}, "status")).toMatchObject({ cluster: { prefix: "app1" } })
 })
 
+test.for([
+  ["1", true],
+  ["0", undefined],
+] as const)("QUORATE_ACCEPT_DATA_LOSS=%s sets the option to %s", ([value, option]) => {
+  withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
+  vi.stubEnv("QUORATE_ACCEPT_DATA_LOSS", value)
+
+  expect(resolveFleetOptions({}, "token")?.cluster.acceptDataLoss).toBe(option)
+})
+
 test("QUORATE_SPOOL=false turns the spool off", () => {
   withVariables({ QUORATE_STORE: "redis://db", QUORATE_KEY: KEY })
   vi.stubEnv("QUORATE_SPOOL", "false")

@@ -37,6 +37,7 @@ export async function openAccounts(options: AccountsOptions): Promise<Accounts> 
   const fleet = await keepAliveDuring(openFleet(settings, openLog(parseLogOption(options))))
   const refusal = await keepAliveDuring(fleet.volatility())
   if (refusal === null) return new OpenAccounts(fleet)
+  await keepAliveDuring(fleet.commitBeforeRefusal())
   await fleet.close()
   throw refusal
 }

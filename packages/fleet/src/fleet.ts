@@ -46,6 +46,7 @@ const NAME_SHOWN = 12
  * store may be away for hours.
  */
 const HAND_IN_CHECK_MS = { min: 50, max: 10_000 } as const
+const LAST_HAND_IN_MS = 10_000
 
 export class Fleet {
   readonly settings: FleetSettings
@@ -136,8 +137,8 @@ export class Fleet {
   }
 
   /**
-   * Returns the error for a store whose crash would lose the login. Null also if the store doesn't
-   * respond, because each refresh checks again.
+   * Returns the error for a store whose settings could lose the login. Null also if the store
+   * doesn't respond, because a session opens without it.
    */
   volatility(): Promise<QuorateError | null> {
     const asked = this.#parts.store.volatility?.().catch(() => null)
@@ -164,6 +165,18 @@ export class Fleet {
       .catch((error: unknown) =>
         this.log?.info("cannot commit the responses left in the spool", { error }),
       )
+  }
+
+  /**
+   * Does that before a process gives up on its store, because no later one here might get further.
+   * A response that takes longer stays in the spool.
+   */
+  async commitBeforeRefusal(): Promise<void> {
+    await withTimeoutOrNull(
+      systemClock,
+      LAST_HAND_IN_MS,
+      this.#slots.takeOverLeft().catch(() => {}),
+    )
   }
 
   async #handIn(name: string): Promise<void> {
@@ -236,8 +249,9 @@ function nameInStore(account: string): string {
 /** @throws QuorateError `INVALID_OPTIONS` */
 export function fleetStoreOf(store: FleetSettings["store"]): FleetStore {
   const { address, type } = store
-  if (store.replicas !== undefined && type !== "redis")
-    throw wrongOptions("cluster.replicas: only for redis")
+  for (const name of ["replicas", "acceptDataLoss"] as const)
+    if (store[name] !== undefined && type !== "redis")
+      throw wrongOptions(`cluster.${name}: only for redis`)
   if (store.listen !== undefined && type !== "postgres")
     throw wrongOptions("cluster.listen: only for postgres")
   switch (type) {

@@ -22,19 +22,21 @@ import type { FleetLogin } from "./member/login.ts"
 export { inspectStore, WRITES } from "./inspect.ts"
 
 /**
+ * @param isAnyStore true to open also in a store whose settings could lose the login.
  * @throws QuorateError `INVALID_OPTIONS`, `KEY_UNUSABLE`, `PROVIDER_MISMATCH`, and errors of the
  *   store that waiting can't fix.
  */
-export async function openFleetSession(options: object): Promise<Session> {
+export async function openFleetSession(options: object, isAnyStore = false): Promise<Session> {
   const settings = parseFleetOptions(options, false)
   const log = openLog(parseLogOption(options))
   const fleet = await keepAliveDuring(openFleet(settings, log))
   // Both wait for the store, so they run together.
   const [session, refusal] = await Promise.all([
     sessionOf(fleet, settings.account, () => fleet.close()),
-    keepAliveDuring(fleet.volatility()),
+    isAnyStore ? null : keepAliveDuring(fleet.volatility()),
   ])
   if (refusal !== null) {
+    await keepAliveDuring(fleet.commitBeforeRefusal())
     await session.close()
     throw refusal
   }
@@ -42,22 +44,26 @@ export async function openFleetSession(options: object): Promise<Session> {
   return session
 }
 
+interface InspectedLogin {
+  readonly status: ClusterStatus
+  readonly settings: ProviderSettings | null
+  /** The error with which applications refuse this store. */
+  readonly refusal: QuorateError | null
+}
+
 /**
- * Returns the status and the settings of a login, for `doctor`.
+ * Describes a login, for `doctor`.
  *
- * @throws the same errors as {@link openFleetSession}.
+ * @throws the other errors of {@link openFleetSession}.
  */
-export async function inspectFleetLogin(
-  options: object,
-): Promise<{ readonly status: ClusterStatus; readonly settings: ProviderSettings | null }> {
+export async function inspectFleetLogin(options: object): Promise<InspectedLogin> {
   const settings = parseFleetOptions(options, false)
   const fleet = await openFleet(settings, openLog(parseLogOption(options)))
   const login = fleet.login(settings.account)
   try {
     const [, refusal] = await Promise.all([login.start(), fleet.volatility()])
-    if (refusal !== null) throw refusal
     await login.whenKnown()
-    return { status: login.status(), settings: login.provider() }
+    return { status: login.status(), settings: login.provider(), refusal }
   } finally {
     await login.close()
     await fleet.close()

@@ -36,6 +36,13 @@ export interface FleetStoreOptions {
    *   replicas that were ever connected at once
    */
   readonly replicas?: number | undefined
+  /**
+   * Redis only: use a Redis that may evict the login, or that has neither an append-only file nor a
+   * replica. Refreshes still wait for the replicas that there are.
+   *
+   * @defaultValue false
+   */
+  readonly acceptDataLoss?: boolean | undefined
   /** PostgreSQL only: a direct URL for `LISTEN`, if `postgres` goes through a pooler. */
   readonly listen?: string | undefined
   /**

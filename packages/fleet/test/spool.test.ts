@@ -16,6 +16,8 @@ import { isPosix } from "../../../test/helpers/portable.ts"
 import { directory, login, server } from "../../../test/session/profiles.ts"
 import { OpenAccounts } from "../src/accounts.ts"
 import { Fleet } from "../src/fleet.ts"
+import { fleetKeys } from "../src/member/fleet-key.ts"
+import { openSpoolSlots } from "../src/spool.ts"
 import { spoolPath } from "../src/spool-path.ts"
 import { parseFleetOptions } from "../src/wire/options.ts"
 
@@ -87,6 +89,28 @@ test.for(["PGHOST", "PGPORT", "PGUSER", "PGDATABASE"])("%s tells two fleets apar
 
   expect(paths[0]).not.toBe(paths[1])
 })
+
+test.for([
+  [0, [8, 8, 1]],
+  [256, [4, 1, 1]],
+  [32, [1, 1, 1]],
+] as const)(
+  "with a memory limit of %i MB, three busy processes get %j slots",
+  async ([mb, slots]) => {
+    vi.spyOn(process, "constrainedMemory").mockReturnValue(mb * 1_048_576)
+    const { identity } = fleetKeys([new Uint8Array(32)])
+    const options = { path: directory(), hasSiblings: false, identity, log: null }
+
+    const opened = slots.map(() => {
+      const spool = openSpoolSlots({ ...options, handIn: async () => {} })
+      onTestFinished(() => spool.close())
+      for (let count = 0; count < 9; count += 1) void spool.take(null, null)
+      return spool.opened.length
+    })
+
+    expect(opened).toEqual(slots)
+  },
+)
 
 async function started() {
   const as = await server()

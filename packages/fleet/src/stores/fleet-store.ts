@@ -64,8 +64,8 @@ export interface FleetStore {
   /** Resolves with false if this write could still be lost in a failover or a crash. */
   secure(name: string, revision: string): Promise<boolean>
   /**
-   * Returns the error for a store that says that a crash would lose its writes. Null if it doesn't.
-   * Absent if the store has no such default. Writes are accepted either way.
+   * Returns the error for a store that says that a crash or a full memory would lose its records.
+   * Null if it doesn't. Absent if the store has no such setting. Writes are accepted either way.
    */
   volatility?(): Promise<QuorateError | null>
   /**

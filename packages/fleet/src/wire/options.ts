@@ -18,6 +18,7 @@ export interface FleetSettings {
     readonly address: unknown
     readonly prefix: string | undefined
     readonly replicas: number | undefined
+    readonly acceptDataLoss: boolean | undefined
     readonly listen: string | undefined
   }
   readonly account: string
@@ -60,6 +61,7 @@ const store = {
     .regex(/^[a-z][a-z0-9_]{0,31}$/, "must be 1 to 32 of a-z, 0-9 and _, and begin with a letter")
     .optional(),
   replicas: z.int().min(0).optional(),
+  acceptDataLoss: z.boolean().optional(),
   listen: z.string().min(1).optional(),
   spool: directory.optional(),
 }
@@ -98,10 +100,10 @@ export function parseFleetOptions(given: unknown, isMany: boolean): FleetSetting
   const data = validateUserInput(options(isMany), given, "the options are invalid")
   const { cluster, key: keys, lastResort = null, provider: choice = null } = data
   const type = STORES.find((name) => cluster[name] !== undefined) ?? "redis"
-  const { listen, prefix, replicas, spool } = cluster
+  const { acceptDataLoss, listen, prefix, replicas, spool } = cluster
   const named = cluster as { readonly account?: string | undefined }
   return {
-    store: { type, address: cluster[type], prefix, replicas, listen },
+    store: { type, address: cluster[type], prefix, replicas, acceptDataLoss, listen },
     account: named.account ?? "default",
     spool,
     keys: typeof keys === "string" ? [keys] : keys,
