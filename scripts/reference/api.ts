@@ -19,7 +19,7 @@ const INDEX = "src/index.ts"
 const TASKS: Readonly<Record<string, string>> = {
   "Main calls": `openSession session.ensureLogin session.fetch session.getToken session.status
     session.subscribe session.logout session.close`,
-  Devices: `session.invite session.setWitnessStorage session.removeMember session.leave
+  Devices: `session.invite session.setWitnessStorage session.removeMember session.signOut session.leave
     session.becomeWitness session.harden session.suspend session.resume InviteOptions OpenInvitation
     InvitationEnd InvitedMember PairingAttempt Joiner RemovalOptions Removal`,
   Repair: `session.takeOver session.recover session.setProvider RecoverOptions ProviderChange`,

@@ -202,11 +202,12 @@ function lastLineOf(stack: unknown): unknown {
  * The error for every call on a device that was removed, because no other member would accept its
  * tokens.
  */
-export function deviceRemovedError(): QuorateError {
-  const message =
-    "this device was removed: it no longer belongs to the devices that share the login"
+export function deviceRemovedError(hasLeft = false): QuorateError {
+  const what = hasLeft ? "has signed out" : "was removed"
+  const message = `this device ${what}: it no longer belongs to the devices that share the login`
   return new QuorateError("NOT_A_MEMBER", "refused", message, {
-    hint: "invite it again from another device, and join with that ticket",
+    hint: `${hasLeft ? "call `login()`. Or " : ""}invite it again from another device, and join with that ticket`,
+    problem: hasLeft ? "signed_out" : undefined,
     statusCause: "removed",
   })
 }

@@ -23,6 +23,8 @@ export interface StageStatus {
   /** See `ClusterStatus`. */
   readonly copied?: boolean | undefined
   /** See `ClusterStatus`. */
+  readonly hasLeft?: boolean | undefined
+  /** See `ClusterStatus`. */
   readonly standby?: string | undefined
   /** See `ClusterStatus`. */
   readonly standbyRisk?: string | undefined

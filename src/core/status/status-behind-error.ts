@@ -24,9 +24,11 @@ const ON_ABSENT_DEVICE: ReadonlySet<string | null> = new Set([
 ])
 
 /** Only the stage and its cause. Null if the error names no cause. */
-export function stageBehind({ code, kind, statusCause: cause }: ErrorFacts): StageStatus | null {
+export function stageBehind(error: ErrorFacts): StageStatus | null {
+  const { code, kind, problem, statusCause: cause } = error
+  const hasLeft = problem === "signed_out"
   const stage = kind === "login" || code === "NOT_A_MEMBER" ? "relogin" : "connecting"
-  return cause === undefined ? null : { stage, cause, suspects: [], members: [] }
+  return cause === undefined ? null : { stage, cause, hasLeft, suspects: [], members: [] }
 }
 
 /** Null if the error says nothing about the state of the login. */

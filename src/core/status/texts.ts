@@ -22,6 +22,7 @@ export interface StageTexts {
       standby?: string
       storage?: string
       outdated?: string
+      signedOut?: string
     }
   >
   /** The explanation for each reason. */

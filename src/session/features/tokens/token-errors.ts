@@ -85,7 +85,7 @@ export function witnessHasNoTokens(): QuorateError {
 
 export function loginRequired(status: ClusterStatus): QuorateError {
   const { cause } = status
-  if (cause === "removed") return deviceRemovedError()
+  if (cause === "removed") return deviceRemovedError(status.hasLeft)
   const { action, title } = describeStage(status)
   const facts = { code: "LOGIN_REQUIRED", kind: "login", statusCause: cause ?? undefined }
   const elsewhere = asksForLogin(facts) ? null : cause === "stuck" ? title : action

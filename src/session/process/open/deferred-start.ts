@@ -145,6 +145,7 @@ export class DeferredStart implements LateStart {
       },
       setProvider: delayed("setProvider"),
       setWitnessStorage: delayed("setWitnessStorage"),
+      signOut: delayed("signOut"),
       status: () => (this.checkStore(), session.status()),
       subscribe: direct("subscribe"),
       suspend: delayed("suspend"),
