@@ -71,6 +71,10 @@ export interface StageTexts {
   readonly labels?: Readonly<(typeof EN_SETUP)["labels"]>
   /** The risks of the actions, other than that of a standby login. */
   readonly warnings?: Readonly<(typeof EN_SETUP)["warnings"]>
+  /** The label of the action `join` with `discardLogin`. */
+  readonly discardLabel?: string
+  /** The warning of that action. */
+  readonly discardWarning?: string
   /** Ends the text if the user only has to wait. */
   readonly nextAttempt?: string
   /** Follows the request to log in if there is no quorum. */
