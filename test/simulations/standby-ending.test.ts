@@ -1,6 +1,6 @@
 // When a standby login is deleted or revoked, in virtual time.
 
-import { describe, expect, test } from "vitest"
+import { describe, expect, test, vi } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS } from "../../cluster/simulate/scenario/scenario.ts"
@@ -36,6 +36,35 @@ describe("ending", () => {
     expect([laptop.store.profiles.size, server.isRevoked(grant)]).toEqual([0, false])
     expect(laptop.status().standby).toBeUndefined()
   })
+
+  test.each([
+    ["leave", false],
+    ["remove", true],
+  ] as const)(
+    "at a server that ends single logins, `%s` revokes it: %s",
+    async (command, revoke) => {
+      const { desk, home, laptop } = await twoDevices()
+      await home.logInStandby(laptop)
+      const { store } = laptop
+      const own = await store.readStandbyLogin(store.readBinding()?.id ?? "")
+      if (own === null) throw new Error("there is no standby login")
+      const settings = { ...own.provider.settings, issuer: "https://example.authkit.app" }
+      const read = store.readStandbyLogin.bind(store)
+      store.readStandbyLogin = async (id) =>
+        (await store.readSharedLogin())
+          ? read(id)
+          : { ...own, provider: { ...own.provider, settings } }
+      const deleted = vi.spyOn(store, "delete")
+
+      const removal = { member: laptop.member.id, holderIsGone: false }
+      await home.finish<unknown>(
+        command === "leave" ? run(laptop)("leave", {}) : run(desk)("remove", removal),
+      )
+      await home.runFor(10_000)
+
+      expect(deleted).toHaveBeenCalledExactlyOnceWith(expect.any(String), { revoke })
+    },
+  )
 
   test("a logout without a quorum ends the standby login at once", async () => {
     const { home, laptop, leave } = await twoDevices()

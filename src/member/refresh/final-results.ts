@@ -56,6 +56,7 @@ export class PostRemovalResults {
   readonly #accepted = new Map<MemberId, number>()
   #pairs: Promise<readonly ResultEntry[]> = Promise.resolve([])
   #committedVersion: TokenVersion | null = null
+  #hasFailed = false
 
   constructor(options: PostRemovalResultsOptions) {
     this.#options = options
@@ -68,6 +69,11 @@ export class PostRemovalResults {
    */
   get pairs(): Promise<readonly ResultEntry[]> {
     return this.#pairs
+  }
+
+  /** True if the search has failed, so that {@link PostRemovalResults.pairs} may lack a pair. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
   }
 
   /** The last version known to be committed, once the search has applied entries beyond it. */
@@ -112,6 +118,7 @@ export class PostRemovalResults {
       return results
     } catch {
       // The member was closed or its journal failed. The next run looks again.
+      this.#hasFailed = true
       return []
     }
   }

@@ -190,7 +190,8 @@ export class StandbyLogin {
     compareLoginsAndSaveFinding(store, { shared: login, standby: own })
     const isOther = own && login && (isOtherAccount(own, login) || isOtherClient(own, login))
     if (login === null || !isStillBound(binding, login) || isOther) {
-      await this.#delete(revokesGrantsSeparately(own?.provider.settings ?? null))
+      const isSeparate = revokesGrantsSeparately(own?.provider.settings ?? null)
+      await this.#delete(isSeparate && binding.hasLeft !== true)
       return
     }
     this.#follow(binding, login)

@@ -3,7 +3,10 @@
 import type { MemberOptions } from "../../../member/types.ts"
 import type { StandbyStore } from "./types.ts"
 
-export type StandbyHooks = Pick<MemberOptions, "endOwnLogin" | "hasStandby" | "ownLoginEpoch">
+export type StandbyHooks = Pick<
+  MemberOptions,
+  "endOwnLogin" | "hasStandby" | "ownLoginEpoch" | "spareStandbyGrant"
+>
 export type BindingStore = Pick<StandbyStore, "readBinding" | "writeBinding">
 
 export function standbyHooks(store: BindingStore): StandbyHooks {
@@ -19,6 +22,10 @@ export function standbyHooks(store: BindingStore): StandbyHooks {
       if (binding?.id == null || logoutAtMs <= (binding.ownSinceMs ?? Infinity)) return false
       store.writeBinding({ ...binding, isLoggedOut: true })
       return true
+    },
+    spareStandbyGrant() {
+      const binding = store.readBinding()
+      if (binding?.id != null) store.writeBinding({ ...binding, hasLeft: true })
     },
   }
 }

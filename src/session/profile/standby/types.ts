@@ -32,6 +32,8 @@ export interface Binding {
   readonly ownSinceMs?: number | undefined
   /** True if another device has logged out after `ownSinceMs`. The next check deletes the login. */
   readonly isLoggedOut?: boolean | undefined
+  /** True if this device has left its cluster. The next check deletes the login, unrevoked. */
+  readonly hasLeft?: boolean | undefined
   /** Set once a shared login has ended. The standby login may have been revoked with it. */
   readonly suspicion?: StandbyValidityDoubt | undefined
   /** No longer written. It was a guess that this standby login had revoked the shared one. */
