@@ -14,6 +14,9 @@ const VARIABLE = "QUORATE_STORAGE_CHECK"
  */
 export const OWN_LOGIN_REFUSED = "no token for this login's own storage witness"
 
+/** Is set for every program that the git of a storage witness starts. */
+export const WITNESS_GIT_VARIABLE = "QUORATE_WITNESS_GIT"
+
 /** @param profile the real path. */
 export function storageCheckVariables(profile: string): NodeJS.ProcessEnv {
   return { [VARIABLE]: profile }

@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
 import { withoutInheritedDescriptors } from "../machine/inherited-descriptors.ts"
+import { WITNESS_GIT_VARIABLE } from "../machine/storage-check.ts"
 import { isNoise, storageWords } from "./words.ts"
 
 export interface GitResult {
@@ -80,6 +81,7 @@ export function runGit(
     GIT_DIR: repository,
     GIT_ALLOW_PROTOCOL: "file:ssh:https",
     LC_ALL: "C",
+    [WITNESS_GIT_VARIABLE]: "1",
   }
   // In a session of its own, ssh has no terminal on which it could ask for a passphrase.
   const detached = process.platform !== "win32"
