@@ -4,10 +4,17 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 
 import { onTestFinished, vi } from "vitest"
 
+import type { AuthorizationServer } from "../../cluster/authorization-server/types.ts"
+import type { Session } from "../../src/session/contracts/types.ts"
 import { EndpointPauses } from "../../src/io/http/endpoint-pauses.ts"
 
 /** After a 401, another there, one elsewhere, another at the first, a success, and a 401. */
 export const REFRESHES_WITH_PAUSE: readonly number[] = [1, 1, 2, 2, 2, 3]
+
+/** Gives the session a token that is old enough to be replaced at its first 401. */
+export async function useOldToken(as: AuthorizationServer, session: Session): Promise<void> {
+  await session.login(await as.mint(), Date.now() - 11_000)
+}
 
 export interface RejectingEndpoint {
   /** The API's handler. */

@@ -57,6 +57,7 @@ export class SessionAuthClient extends AuthClient {
       endpoint: endpointIn(options),
       send,
       mayRepeat: () => !isReadOnce(options.data),
+      wait: options.signal ? { signal: options.signal } : {},
     })
     return answer
   }

@@ -6,6 +6,7 @@
 
 import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.js"
 
+import type { TokenToSend } from "#http/authorization"
 import { endpointOf } from "#http/endpoint-pauses"
 import { attemptOf } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
@@ -46,7 +47,7 @@ const GIVEN_MAX = 8
  * both of them.
  */
 export function transportAuth(session: LoginSession, provider: OAuthClientProvider): TransportAuth {
-  let given: readonly string[] = []
+  let given: readonly TokenToSend[] = []
   /**
    * The resource that the SDK named when it last asked for tokens. Each refresh has to name it too.
    * Otherwise the next token may be useless.
@@ -57,7 +58,7 @@ export function transportAuth(session: LoginSession, provider: OAuthClientProvid
       const token = await session.getToken().catch(unlessLogin)
       if (token === undefined) return undefined
       const { accessToken, expiresAt, scope, tokenType } = plainToken(token)
-      given = [accessToken, ...given.filter((token) => token !== accessToken)].slice(0, GIVEN_MAX)
+      given = [token, ...given.filter((one) => one.accessToken !== accessToken)].slice(0, GIVEN_MAX)
       return {
         access_token: accessToken,
         token_type: tokenType,
@@ -83,7 +84,7 @@ export function transportAuth(session: LoginSession, provider: OAuthClientProvid
     authProvider: overlaid(provider, ours),
     fetch: fetchAgain(
       session,
-      (token) => given.includes(token),
+      (sent) => given.find(({ accessToken }) => accessToken === sent),
       ({ body }) => {
         const form = body instanceof URLSearchParams ? body : new URLSearchParams(textOf(body))
         if (form.get("grant_type") === "authorization_code") resource = form.getAll("resource")
@@ -115,7 +116,7 @@ function unlessLogin(error: unknown): undefined {
  */
 function fetchAgain(
   session: Pick<Session, "getToken">,
-  isOurs: (token: string) => boolean,
+  ownToken: (sent: string | undefined) => TokenToSend | undefined,
   seen: (request: RequestInit) => void,
 ): typeof fetch {
   const rejected = new RejectedTokens(session)
@@ -124,13 +125,15 @@ function fetchAgain(
     const response = await fetch(input, init)
     const headers = new Headers(init?.headers)
     const sent = /^Bearer (.+)$/i.exec(headers.get("authorization") ?? "")?.[1]
-    if (sent === undefined || !isOurs(sent)) return response
-    return rejected.resend({ accessToken: sent, tokenType: "Bearer" }, attemptOf(response), {
+    const token = ownToken(sent)
+    if (token === undefined) return response
+    return rejected.resend(token, attemptOf(response), {
       endpoint: endpointOf(init?.method, input instanceof Request ? input.url : input),
       send: async ({ accessToken }) => {
         headers.set("authorization", `Bearer ${accessToken}`)
         return attemptOf(await fetch(input, { ...init, headers }))
       },
+      wait: init?.signal ? { signal: init.signal } : {},
       onError: unlessLogin,
     })
   }

@@ -92,7 +92,8 @@ test("the axios adapter gives up after the new token is rejected too, and does n
   await expect(client.get("")).rejects.toMatchObject({ status: 401 })
   await expect(client.post("", Readable.from(["once"]))).rejects.toMatchObject({ status: 401 })
 
-  expect(target.seen.map(({ body }) => body)).toEqual(["", "", "once"])
+  expect(new Set(target.seen.slice(0, -1).map((one) => one.authorization)).size).toBe(2)
+  expect(target.seen.map(({ body }) => body).filter(Boolean)).toEqual(["once"])
 })
 
 test("the axios adapter shows no token to another origin that rejects the application's own credentials", async () => {
@@ -275,7 +276,7 @@ test.for(["axios", "Google"])(
     })
 
     expect(await CLIENTS[name]?.(session, target.url)("path")).toMatchObject({ status: 200 })
-    expect(target.seen).toHaveLength(3)
+    expect(new Set(target.seen.map(({ authorization }) => authorization)).size).toBe(3)
   },
 )
 

@@ -129,7 +129,7 @@ test("the MCP adapter (SDK 1) makes a third attempt if the second token came fro
   const headers = { authorization: `Bearer ${(await auth.authProvider.tokens())?.access_token}` }
 
   expect((await auth.fetch(target.url, { headers })).status).toBe(200)
-  expect(target.seen).toHaveLength(3)
+  expect(new Set(target.seen.map(({ authorization }) => authorization)).size).toBe(3)
 })
 
 test("the MCP adapter (SDK 1) causes no refresh at the next 401 of an endpoint that rejects a new token too", async () => {

@@ -9,6 +9,7 @@ import { text } from "node:stream/consumers"
 import { expect, onTestFinished, test } from "vitest"
 import { WebSocket, WebSocketServer } from "ws"
 
+import { useOldToken } from "../../../test/helpers/rejecting-endpoint.ts"
 import { parseUpstream } from "../src/proxy.ts"
 import { type Served, served } from "./gateways.ts"
 
@@ -98,6 +99,7 @@ test("a browser's WebSocket, whose secret is a protocol, gets a protocol that it
 test("a WebSocket is requested once more if the API rejects the token", async () => {
   let old = ""
   const one = await echo((token) => token === old)
+  await useOldToken(one.as, one.session)
   old = (await one.session.getToken()).accessToken
 
   expect(await said(one.open("/x"), "hello")).toBe("hello")

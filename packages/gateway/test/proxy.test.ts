@@ -19,6 +19,7 @@ import { parseUpstream } from "../src/proxy.ts"
 import {
   REFRESHES_WITH_PAUSE,
   rejectingEndpoint,
+  useOldToken,
 } from "../../../test/helpers/rejecting-endpoint.ts"
 import { say, type Served, served } from "./gateways.ts"
 
@@ -267,6 +268,7 @@ test("the gateway's proxy refreshes a rejected token once and repeats the reques
     duplex: "half",
   })
 
+  await useOldToken(one.as, one.session)
   await refuse()
   const again = await Promise.all(
     Array.from({ length: 5 }, () => one.ask("/upstream/x", { method: "POST", body: "hello" })),
@@ -283,8 +285,10 @@ test("the gateway's proxy refreshes a rejected token once and repeats the reques
 })
 
 test("the gateway's proxy makes a third attempt if the second token came from another member", async () => {
-  let requests = 0
-  const one = await behind((_, outgoing) => outgoing.writeHead(++requests < 3 ? 401 : 200).end())
+  const sent = new Set<unknown>()
+  const one = await behind(({ headers }, outgoing) =>
+    outgoing.writeHead(sent.add(headers.authorization).size < 3 ? 401 : 200).end(),
+  )
   const getToken = one.session.getToken.bind(one.session)
   vi.spyOn(one.session, "getToken").mockImplementation(async (options) => ({
     ...(await getToken(options)),
@@ -418,6 +422,7 @@ test("the gateway's proxy sends a large body only when the API wants it, so that
   const one = await behind((incoming, response) => {
     void textOf(incoming).then((body) => response.end(String(body.length)))
   })
+  await useOldToken(one.as, one.session)
   const { accessToken } = await one.session.getToken()
   const seen: unknown[] = []
   one.server.on("checkContinue", (incoming: IncomingMessage, response: ServerResponse) => {

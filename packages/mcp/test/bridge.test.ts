@@ -193,19 +193,21 @@ test("a request that is rejected with 401 is sent once more, with the next token
 })
 
 test.for([
-  ["adopted", ["t1", "t2", "t3"]],
-  ["refresh", ["t1", "t2"]],
+  ["adopted", ["t1", "t2", "t2", "t3", "t3"]],
+  ["refresh", ["t1", "t2", "t2"]],
 ] as const)(
   "if every token is rejected, and each is %s, the server gets %j",
+  { tags: "long" },
   async ([source, sent]) => {
     const seen: (string | undefined)[] = []
     const url = await mockServer((_, response, { headers }) => {
       seen.push(headers.authorization?.replace("Bearer ", ""))
       return response.writeHead(401).end()
     })
+    let generation = 1
     const access: TokenSource = {
-      token: async () => token("t1"),
-      tokenAfterRefusal: async () => ({ ...token(`t${seen.length + 1}`), source }),
+      token: async () => ({ ...token(`t${generation}`), source }),
+      tokenAfterRefusal: async () => ({ ...token(`t${++generation}`), source }),
     }
 
     expect(await bridgeClient(url, access).ask("tools/call")).toHaveProperty("error")

@@ -20,6 +20,8 @@ export interface CurrentToken {
    * value decides whether the token is still valid.
    */
   readonly endsAtUptimeMs: number
+  /** From the request to the token's expiry, in ms. Absent if that isn't known. */
+  readonly lifetimeMs?: number | undefined
   /** True if the token counts as expired, because it is known not to work: see `dead-tokens.ts`. */
   readonly isDead?: boolean | undefined
   readonly generation: Generation

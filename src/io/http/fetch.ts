@@ -1,7 +1,6 @@
 /**
  * `fetch` with the access token, in Node and in browsers. If a request is rejected with 401 and its
- * body can be read twice, it is sent once more with the next token, or twice if that token
- * came from another member.
+ * body can be read twice, it is sent again as `rejected-tokens.ts` describes.
  */
 
 import { isQuorateError, withErrorMessage } from "../../core/base/errors.ts"

@@ -110,7 +110,7 @@ export function tokenForCaller(
   )
   if (unmet === null) return publicToken(token, source, clock)
   const refreshableAt = Math.round(clock.wallMs() + refreshHoldRemainingMs(token, unmet, clock))
-  return { ...publicToken(token, source, clock), unmet, refreshableAt }
+  return Object.assign(publicToken(token, source, clock), { unmet, refreshableAt })
 }
 
 /** Returns the current ID token if it is valid for at least `minTtlMs` more. */

@@ -6,6 +6,7 @@ import type { Clock } from "../../core/ports/clock.ts"
 import type { CurrentToken } from "../../core/ports/coordinator.ts"
 import type { UnmetOption } from "../../core/refresh/token-request.ts"
 import { bound } from "../../io/http/authorization.ts"
+import { withIssueTime } from "../../io/http/token-age.ts"
 import { cachedProofSigner } from "../../io/oauth/proofs.ts"
 
 /**
@@ -104,8 +105,9 @@ export type IdTokenOptions = Pick<GetTokenOptions, "minTtlMs" | "signal" | "time
 
 /** Turns the coordinator's token into the form that applications get. */
 export function publicToken(token: CurrentToken, source: Token["source"], clock: Clock): Token {
-  const { accessToken, dpopKey, tokenType, generation, epoch, scope } = token
+  const { accessToken, dpopKey, tokenType, generation, epoch, lifetimeMs, scope } = token
   const expiresAt = expiryDateMs(token, clock)
   const plain = { accessToken, tokenType, expiresAt, generation, epoch, scope, source }
-  return dpopKey === undefined ? plain : bound(plain, cachedProofSigner(dpopKey))
+  const whole = dpopKey === undefined ? plain : bound(plain, cachedProofSigner(dpopKey))
+  return withIssueTime(whole, lifetimeMs === undefined ? undefined : expiresAt - lifetimeMs)
 }

@@ -9,6 +9,7 @@ import { expect, onTestFinished, test } from "vitest"
 import { serve } from "../../../packages/adapters/test/api.ts"
 import { bound } from "../../../src/io/http/authorization.ts"
 import { fetchWith } from "../../../src/io/http/fetch.ts"
+import { withIssueTime } from "../../../src/io/http/token-age.ts"
 import { cloneEachResponse } from "../../helpers/cloning-fetch.ts"
 
 test("an upload that cannot be sent again gets the API's own response, also when the refresh fails", async () => {
@@ -54,7 +55,8 @@ test.for([
   let generation = 1
   const getToken = async ({ rejected }: { readonly rejected?: string }) => {
     if (rejected !== undefined) generation += 1
-    return { accessToken: `t${generation}`, tokenType: "Bearer", source: story.source }
+    const token = { accessToken: `t${generation}`, tokenType: "Bearer", source: story.source }
+    return withIssueTime(token, 0)
   }
   const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`
 

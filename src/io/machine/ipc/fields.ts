@@ -217,6 +217,7 @@ export const token: Check<CurrentToken> = shape({
   hasOneToken: maybe(flag),
   secondLogin: asSecondLoginRisk,
   earlyRefreshMs: maybe(finite),
+  lifetimeMs: maybe(finite),
   // Leaves out these fields, because an IPC client reads them in the status or in the profile.
   account: () => undefined,
   lostScope: () => undefined,
