@@ -5,10 +5,15 @@
 
 import { type QuorateError, usageError } from "../../../../src/core/base/errors.ts"
 import { isLoopback } from "../../../../src/core/oauth/loopback.ts"
+import { refuseOldNode } from "../old-node.ts"
 import type { RefreshFileOptions } from "./types.ts"
 
-/** @throws QuorateError `INVALID_OPTIONS`, which names the option and never its value. */
+/**
+ * @throws QuorateError `INVALID_OPTIONS`, which names the option and never its value; `USAGE` if
+ *   Node is too old.
+ */
 export function checkOptions(path: unknown, options: RefreshFileOptions): void {
+  refuseOldNode()
   const { clientId, clientSecret = "-", fields, issuer, tokenEndpoint } = options ?? {}
   const { minTtlMs = 0, rejected = "-", timeoutMs = 0 } = options ?? {}
   for (const [name, text] of Object.entries({ path, clientId, clientSecret, rejected }))
