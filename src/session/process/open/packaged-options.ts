@@ -1,11 +1,14 @@
 /**
  * Demands the options without which a packaged application would keep its key in a file unasked, or
- * lose its login in a crash. The demands depend on the packaging and not on the machine, so they
- * fail for the developer first.
+ * lose its login in a crash or an update. The demands depend on the packaging and not on the
+ * machine, so they fail for the developer first.
  */
+
+import { resolve } from "node:path"
 
 import { type QuorateError, usageError } from "../../../core/base/errors.ts"
 import { awaitLazyImport } from "../../../core/base/late.ts"
+import { isCommandProcess } from "../../../io/http/proxy.ts"
 import {
   isBundled,
   isCompiledApplication,
@@ -15,6 +18,7 @@ import {
 import { keyLocation } from "../../../io/machine/keys/profile-key.ts"
 import { profileDirectory } from "../../../io/machine/profile.ts"
 import { withProfilePath } from "../../../io/machine/profile-path.ts"
+import { isInside } from "../../../io/machine/shared-folder.ts"
 import {
   dependsOnFuse,
   refreshWorkerArguments,
@@ -35,12 +39,30 @@ export function withKeyChoice<T extends Pick<SessionOptions, "profile" | "key">>
   options: T,
   mayCreate: boolean,
 ): T {
+  if (mayCreate) refuseSnapRevision(options)
   if (!isBundled() && !isElectronMain()) return options
   const profile = checkProfileOption(withProfilePath(options))
   const { key } = keyOptions(options)
   if (key === undefined && mayCreate) throw keyRequired()
   const isPlaced = typeof key === "string" && keyLocation(profileDirectory(profile)) !== null
   return isPlaced ? { ...options, key: undefined } : options
+}
+
+/**
+ * Each update of a snap copies this folder, and a copied profile doesn't refresh. The CLI's users
+ * only get the warning of `openProfileDirectory`, because they haven't chosen the packaging.
+ */
+function refuseSnapRevision(options: Pick<SessionOptions, "profile">): void {
+  const { HOME: home, SNAP_USER_DATA: revision } = process.env
+  // A terminal that a snap has started has the variable too, but keeps the user's home.
+  if (!revision || home !== revision || isCommandProcess()) return
+  const profile = resolve(checkProfileOption(withProfilePath(options)))
+  if (!isInside(profile, revision) || hasRecord(profileDirectory(profile))) return
+  throw usageError(
+    "INVALID_OPTIONS",
+    `a profile in ${revision} would stop working at the snap's next update: pass \`profile: join(process.env.SNAP_USER_COMMON ?? homedir(), ".my-app", "login")\``,
+    "each update copies that folder, and a copied profile doesn't refresh",
+  )
 }
 
 function keyRequired(): QuorateError {

@@ -1,7 +1,7 @@
 // What Electron's main process must pass. `test/process/bundles.test.ts` has bundles and executables.
 
 import { existsSync } from "node:fs"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
@@ -121,4 +121,24 @@ test("a key that falls back to a file is reported", async () => {
   await open({ ...(await newProfile()), key })
 
   expect(warn).toHaveBeenCalledWith(expect.anything(), { code: "QUORATE_KEY_IN_FILE" })
+})
+
+test("in a snap's revision folder, only a new profile under that home is refused", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue()
+  onTestFinished(() => void (warn.mockRestore(), vi.unstubAllEnvs()))
+  const options = await newProfile()
+  const revision = dirname(options.profile)
+  vi.stubEnv("SNAP_USER_DATA", revision)
+  await (await open(options)).close()
+  vi.stubEnv("HOME", revision)
+  const profile = join(revision, "new")
+
+  await expect(open({ ...options, profile })).rejects.toMatchObject({
+    code: "INVALID_OPTIONS",
+    message: expect.stringContaining("process.env.SNAP_USER_COMMON"),
+  })
+
+  expect(existsSync(profile)).toBe(false)
+  await open(options)
+  await open(await newProfile())
 })
