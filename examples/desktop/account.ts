@@ -142,7 +142,17 @@ export class Account {
     const name = session.status().members.find(({ id }) => id === best)?.name ?? "another device"
     const text = `Recover on ${name} instead, because it has newer data.`
     const title = "Nothing was changed"
-    this.#update({ error: { silent: false, title, text, detail: null, action: text, actions: [] } })
+    this.#update({
+      error: {
+        silent: false,
+        needsUser: false,
+        title,
+        text,
+        detail: null,
+        action: text,
+        actions: [],
+      },
+    })
   }
 
   async #open(more: Pick<SessionOptions, "signal" | "ticket">): Promise<void> {

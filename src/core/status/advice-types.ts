@@ -54,7 +54,9 @@ export interface StageStatus {
 type StageMember = StageStatus["members"][number]
 
 export interface AdviceMember extends StageMember {
+  readonly generation?: number | null | undefined
   readonly lastSeen?: number | null | undefined
+  readonly neverMet?: boolean | undefined
   readonly invitedBy?: MemberId | undefined
   readonly turnedAway?: string | undefined
   readonly isRestored?: boolean | undefined
@@ -65,6 +67,7 @@ export interface AdviceStatus extends StageStatus {
   readonly members: readonly AdviceMember[]
   readonly quorum?: boolean | undefined
   readonly leader?: MemberId | null | undefined
+  readonly holder?: MemberId | null | undefined
   readonly callers?: readonly MemberId[] | undefined
   readonly distrusted?: readonly MemberId[] | undefined
   readonly missingScope?: string | undefined

@@ -10,6 +10,7 @@ import {
   absentDevices,
   isFull,
   isRestored,
+  isStranger,
   isVoter,
   mayRefresh,
   namesOf,
@@ -161,9 +162,7 @@ function precautionsWithStorage(
   // The storage still votes for a while after the last peer has left.
   const hasStarted = peers.length > 0 || isChangingVotes(status)
   const isComplete = hasVotingStorage(status)
-  const strangers = voters.filter(
-    ({ connected, lastSeen }) => !connected && (isInviting || lastSeen === null),
-  )
+  const strangers = voters.filter((one) => isStranger(one) || (isInviting && !one.connected))
   const leaders = isChangingVotes(status) ? [] : peers.filter(({ id }) => id === status.leader)
   const candidates: readonly (readonly [applies: boolean, Precaution])[] = [
     [problem !== null, { type: "fix-storage", problem: problem ?? "" }],

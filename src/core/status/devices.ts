@@ -42,6 +42,9 @@ export function refusedDevices({
   return members.filter(({ turnedAway }) => turnedAway === "wrong_version")
 }
 
+/** True if the member has never connected to this one. It may still have been seen in the log. */
+export const isStranger = ({ connected, lastSeen, neverMet }: AdviceMember): boolean =>
+  !connected && (neverMet === true || lastSeen === null)
 export const isFull = ({ capability = "full" }: AdviceMember): boolean => capability === "full"
 export const isVoter = ({ role = "voter" }: AdviceMember): boolean => role === "voter"
 /** The devices behind an error have no names of their own, and share a description. */
@@ -67,11 +70,10 @@ export function replacedDevices({
   const earlier = otherDevices({ members: members.slice(0, members.indexOf(self)) })
   const wanted = namesOf(earlier).find((name) => isNumbered(self.name, name)) ?? self.name
   return earlier.filter(
-    ({ connected, id, lastSeen, name }) =>
-      (name === wanted || isNumbered(name, wanted)) &&
-      !connected &&
-      lastSeen === null &&
-      id !== self.invitedBy,
+    (one) =>
+      (one.name === wanted || isNumbered(one.name, wanted)) &&
+      isStranger(one) &&
+      one.id !== self.invitedBy,
   )
 }
 

@@ -75,6 +75,10 @@ export interface StageTexts {
   readonly discardLabel?: string
   /** The warning of that action. */
   readonly discardWarning?: string
+  /** Follows the warning of `remove` if the device has begun a refresh. It must state the risk. */
+  readonly holderWarning?: string
+  /** The line below a device's name, for each of its states. */
+  readonly devices?: Readonly<(typeof EN_SETUP)["devices"]>
   /** Ends the text if the user only has to wait. */
   readonly nextAttempt?: string
   /** Follows the request to log in if there is no quorum. */
@@ -143,6 +147,7 @@ export function stageTexts(language = "en", own: OwnTexts = {}): AllStageTexts {
   return {
     ...setup,
     ...pageTexts(language, own),
+    devices: { ...setup.devices, ...own.devices },
     labels: { ...setup.labels, ...own.labels },
     warnings: { ...setup.warnings, ...own.warnings },
     precautions: { ...setup.precautions, ...own.precautions },

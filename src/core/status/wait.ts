@@ -6,8 +6,9 @@
  * {@link statusAfter} to whatever its coordinator reports.
  */
 
-import type { StageStatus } from "./advice-types.ts"
+import type { Advice, StageStatus } from "./advice-types.ts"
 import { advise } from "./advice.ts"
+import { isInTrouble } from "./stage.ts"
 import { hasTrait } from "./traits.ts"
 
 /** Nothing is shown for this long, in ms. That covers an election, or a network that comes up. */
@@ -21,10 +22,26 @@ const TRANSIENT_STORAGE: ReadonlySet<string | null> = new Set([null, "unreachabl
 
 /** False once a call has failed permanently, or only the user's consent would bring a token. */
 export function mayPassByItself(status: StageStatus): boolean {
-  const { stage, standby, takeoverAdvised } = status
-  if (stage === "relogin" || standby === "needed" || takeoverAdvised === true) return false
+  if (awaitsDecision(status)) return false
   const { reason, storageProblem } = advise(status)
   return hasTrait(reason, "may-pass") && TRANSIENT_STORAGE.has(storageProblem)
+}
+
+function awaitsDecision({ stage, standby, takeoverAdvised }: StageStatus): boolean {
+  return stage === "relogin" || standby === "needed" || takeoverAdvised === true
+}
+
+/** See `StageDescription.needsUser`. */
+export function needsPerson(status: StageStatus, { reason, storageProblem }: Advice): boolean {
+  if (status.hasLeft === true || reason === "logged_out" || reason === "never_logged_in")
+    return false
+  if (awaitsDecision(status)) return true
+  if (reason === null || reason === "idle" || !isInTrouble(status)) return false
+  // A network that asks for a sign-in causes these, and they end in the next network.
+  if (hasTrait(reason, "local") || reason === "misunderstood" || reason === "no_metadata")
+    return false
+  const isStorageBroken = !TRANSIENT_STORAGE.has(storageProblem) && storageProblem !== "untrusted"
+  return isStorageBroken || !hasTrait(reason, "may-pass")
 }
 
 /** Returns the status for the user of an application, when its trouble has lasted `waitedMs`. */

@@ -76,7 +76,7 @@ export class Snapshots {
       // Until a leader is heard, the state may lack members that the configuration has.
       const { learners, voters } = runner.status.config
       const ids = stateMachine.state.members.map(({ id }) => id)
-      peers.save([...new Set([...ids, ...voters, ...learners])])
+      peers.save([...new Set([...ids, ...voters, ...learners])], stateMachine.state.auditLog)
       if (this.#hasNewRoster) this.#confirmChanges()
       if (!this.#currentPairChanged) return
       this.#currentPairChanged = false

@@ -12,6 +12,7 @@ const state = initialClusterState(
   "c",
   CONFIG.voters.map((id) => member(id)),
 )
+const { auditLog } = state
 
 test("a device whose release reads less of the log than another's is outdated, also after that other one restarts", () => {
   const disk = memoryDisk()
@@ -19,7 +20,7 @@ test("a device whose release reads less of the log than another's is outdated, a
   const before = open()
   expect(before.outdated(state)).toEqual([])
   before.rememberProgram("b.1", { release: "0.1.0", level: 0 })
-  before.save(CONFIG.voters)
+  before.save(CONFIG.voters, auditLog)
 
   const peers = open()
 
@@ -44,7 +45,7 @@ test("when an absent device was there last is still known after a restart", () =
   before.rememberProgram("b.1", { release: "0.2.0", level: 2 })
   before.heard("b.1")
   const heardMs = memberClock(scheduler).wallMs()
-  before.save(CONFIG.voters)
+  before.save(CONFIG.voters, auditLog)
 
   scheduler.runFor(86_400_000)
 
@@ -66,9 +67,9 @@ test.each([
   const before = open("a.1")
   before.rememberProgram("b.1", { release: "0.1.0", level: 1 })
   before.heard("b.1")
-  before.save(CONFIG.voters)
+  before.save(CONFIG.voters, auditLog)
 
-  open("a.2").save(members)
+  open("a.2").save(members, auditLog)
 
   const state = initialClusterState(
     "c",

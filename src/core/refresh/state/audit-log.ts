@@ -25,6 +25,7 @@ import type {
   MemberId,
   Report,
 } from "../types.ts"
+import { publicKeyFromMemberId } from "./member-id.ts"
 
 /** Who wrote an entry, when, and how much of the audit log the author knew. */
 export interface EntryOrigin {
@@ -183,6 +184,27 @@ export function hasSettingsSinceFailure({ lines }: AuditLog): boolean {
 /** True if the member has become a witness, as far back as the audit log goes. */
 export function hasRenounced({ lines, older }: AuditLog, id: MemberId): boolean {
   return auditRows([...older, ...lines]).some(({ by, what }) => what === "renounce" && by === id)
+}
+
+/** A status asks for this at each read. */
+const activities = new WeakMap<AuditLog, ReadonlyMap<string, number>>()
+
+/**
+ * Returns when each device last wrote an entry or joined, by its public key and in the server's
+ * time. Devices that never connect to each other have no other sign of life.
+ */
+export function lastActivities(log: AuditLog): ReadonlyMap<string, number> {
+  const known = activities.get(log)
+  if (known !== undefined) return known
+  const times = new Map<string, number>()
+  for (const { atMs, by, member, what } of auditRows([...log.older, ...log.lines])) {
+    times.set(publicKeyFromMemberId(by), atMs)
+    // A recovery or a restore admits a device again, whether it is on or not.
+    const joined = what === "admit" && member !== null ? publicKeyFromMemberId(member) : null
+    if (joined !== null && !times.has(joined)) times.set(joined, atMs)
+  }
+  activities.set(log, times)
+  return times
 }
 
 /** A line never changes, and the planner asks at every step. */

@@ -43,7 +43,7 @@ export class Members {
   readonly #storage = byId("storage")
 
   show(frame: TimedDashboardState): void {
-    const { members } = frame
+    const members = frame.members.filter(({ isUnlisted }) => isUnlisted !== true)
     this.#rows.show(
       members,
       ({ id }) => id,
@@ -74,7 +74,7 @@ export class Members {
     const shown = shownState(member, frame.generation)
     write(row.name, member.name)
     write(row.role, shownRole(member, frame) ?? "–")
-    write(row.state, localizedText(`state.${shown}`))
+    write(row.state, member.said?.[currentLanguage()] ?? localizedText(`state.${shown}`))
     setAttributeIfChanged(
       row.root,
       "title",

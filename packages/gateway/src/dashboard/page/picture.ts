@@ -86,6 +86,10 @@ export interface Member {
   readonly stage: Stage | null
   /** `up`, or `away` if it isn't connected. The demonstration has more states. */
   readonly state: string
+  /** Its state in words, in each language. Absent if the page has to derive that. */
+  readonly said?: Readonly<Record<Language, string>>
+  /** True if it isn't in the list of devices, like the storage witness. @defaultValue false */
+  readonly isUnlisted?: boolean
   /** False for a learner. Absent if that isn't known, or if there is no other member. */
   readonly isVoter?: boolean
   /** True if its version of quorate is too old. @defaultValue false */
