@@ -9,8 +9,9 @@ export function addLoginCommands(program: Command, context: () => Context): void
   program
     .command("set")
     .description("Change a setting without logging in again.")
-    .argument("<setting>", "replay-policy or scope, on all devices; listen, on this one")
+    .argument("<setting>", "replay-policy or scope, on all devices; listen or notify, on this one")
     .argument("<value>", "the new value, in the same format as for `quorate init`")
+    .argument("[arguments...]", "for notify: the program's first arguments")
     .addHelpText("after", SET_EXAMPLE)
     .action(lazyCommandAction(context, () => import("./set.ts"), "set"))
   addLogin(program, context)
@@ -76,10 +77,12 @@ this device's endpoints; use \`quorate set\` for other settings. A device that j
 quorate recognises about 30 servers by their URL. It fills in settings that their metadata lacks, and prints them.
 
 Example:
-  quorate init --issuer https://login.example --client-id my-cli --listen 4001`
+  quorate init --issuer https://login.example --client-id my-cli --listen 4001
+  quorate set notify -- notify-send --app-name=quorate`
 
 const SET_EXAMPLE = `
 To correct the server or the client, run \`quorate init\` again before the first login. After a login, run \`quorate reset\` first.
+\`notify\` names a program, or \`off\`. The background process runs it once when the login needs you, as after a revocation, and adds a title and a text as its last arguments.
 
 Example:
   quorate set replay-policy multi-use
