@@ -24,7 +24,7 @@ import { application } from "./packed.ts"
 import { removeFolder } from "../helpers/folders.ts"
 import * as profiles from "../session/profiles.ts"
 import { ROOT } from "../../cluster/programs.ts"
-import { bundled } from "../../scripts/bundle.ts"
+import { bundled, lateName } from "../../scripts/bundle.ts"
 import { withoutImpliedImports } from "../../scripts/few-chunks.ts"
 import { joinCluster } from "../../src/index.ts"
 
@@ -58,7 +58,7 @@ test.runIf(isLinux)("compiled code is saved, reused, and replaced when it is dam
   expect(others).toEqual([])
   const { ino, size } = statSync(cache)
   // Without the code of its functions, the cache would be smaller than the script.
-  expect(size).toBeGreaterThan(statSync(join(command, "../fast-path.cjs")).size)
+  expect(size).toBeGreaterThan(statSync(join(command, `../${lateName("fast-path")}.cjs`)).size)
   expect(await refresh()).toBe(3)
   expect(statSync(cache).ino).toBe(ino)
 
@@ -90,7 +90,9 @@ async function filesLoadedBy(one: Lab, ...args: readonly string[]): Promise<stri
   one.command = [process.execPath, "--require", one.file("list.cjs", LIST_FILES), command]
   const { code, stderr } = await one.run(...args)
   expect(code).toBe(0)
-  return [...stderr.matchAll(/^loads (.+)$/gm)].map(([, name = ""]) => name)
+  return [...stderr.matchAll(/^loads (.+)$/gm)].map(([, name = ""]) =>
+    name.replace(/@[\d.]+(?=\.)/, ""),
+  )
 }
 
 test("a refresh in a hardened cluster with a storage witness runs from one script", async () => {

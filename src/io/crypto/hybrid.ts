@@ -17,6 +17,11 @@ const ENC_BYTES = 1_120
 
 let library: typeof XWing | null = null
 
+/** @throws QuorateError `RESTART_NEEDED`. */
+export async function loadHybridCode(): Promise<typeof XWing> {
+  return (library ??= await awaitLazyImport(import("./x-wing.ts")))
+}
+
 /** Opens messages that were encrypted for a member's hybrid key. */
 export interface HybridOpener {
   /** Returns the public key of 1,216 bytes. The first call loads the library. */
@@ -36,9 +41,9 @@ export interface HybridOpener {
 export function hybridOpener(signingSeed: Uint8Array): HybridOpener {
   let pair: XWing.Decapsulator | null = null
   const load = async (): Promise<Uint8Array> => {
-    library ??= await awaitLazyImport(import("./x-wing.ts"))
+    const { decapsulator } = await loadHybridCode()
     const seed = hkdfSync("sha256", signingSeed, "", "quorate hybrid key", KEY_BYTES)
-    pair = library.decapsulator(new Uint8Array(seed))
+    pair = decapsulator(new Uint8Array(seed))
     return pair.publicKey
   }
   let loading: Promise<Uint8Array> | null = null

@@ -18,7 +18,7 @@ import { isSocketNew, socketFileIdentity } from "../../../io/machine/ipc/socket-
 import { watchStopSignal } from "../../../io/machine/stop-signal.ts"
 import { IpcClient } from "../../../member/remote/ipc-client.ts"
 import type { Clock } from "../../../core/ports/clock.ts"
-import type { Coordinator } from "../../../core/ports/coordinator.ts"
+import type { ClusterStatus, Coordinator } from "../../../core/ports/coordinator.ts"
 import { type Log, logFailure } from "../../../core/ports/log.ts"
 import type { HeldLock, MachineLock } from "../../../core/ports/machine-lock.ts"
 import type { KnownProvider } from "../../../core/oauth/provider.ts"
@@ -45,7 +45,7 @@ export interface PrimaryElectionOptions {
    * Called if this IPC client should be the next primary process, so that it can load what a
    * primary needs.
    */
-  readonly prepare: () => void
+  readonly prepare: (status: ClusterStatus) => void
   /** How long the first search for a primary process may take, in ms. */
   readonly patienceMs: number
   /**
@@ -264,7 +264,7 @@ export class PrimaryElection {
       clock: this.#options.clock,
       successor: (isSuccessor) => {
         this.#othersFirst = !isSuccessor
-        if (isSuccessor) this.#options.prepare()
+        if (isSuccessor) this.#options.prepare(this.coordinator.status())
       },
       lost: () => {
         role.lost = true

@@ -1,7 +1,8 @@
 /**
  * Loads the primary process's code and runs it once with a profile in memory, in an IPC client that
  * will be the next primary. This makes a takeover fast. The first run of that code takes five times
- * longer than later ones, and ten IPC clients may be waiting for it.
+ * longer than later ones, and ten IPC clients may be waiting for it. It also lets the client take
+ * over after an update has replaced the package's files.
  */
 
 import { existsSync, lstatSync, mkdtempSync, readdirSync } from "node:fs"
@@ -9,6 +10,7 @@ import { rm } from "node:fs/promises"
 import { setTimeout as pause } from "node:timers/promises"
 
 import type { TokenResponse } from "../../../core/oauth/types.ts"
+import type { ClusterStatus } from "../../../core/ports/coordinator.ts"
 import type { SessionOptions } from "../../../io/wire/options/session.ts"
 import { hasUnixPaths } from "../../../io/machine/system-files.ts"
 import type { Session } from "../../contracts/types.ts"
@@ -46,12 +48,13 @@ type OpenUnlogged = (options: SessionOptions) => Promise<Session>
 let prepared: Promise<void> | null = null
 
 /** Loads what a primary process needs and runs it once. Further calls do nothing. */
-export function prepare(open: OpenUnlogged): Promise<void> {
-  return (prepared ??= loadAndWarmUp(open))
+export function prepare(open: OpenUnlogged, status: ClusterStatus): Promise<void> {
+  return (prepared ??= loadAndWarmUp(open, status))
 }
 
-async function loadAndWarmUp(open: OpenUnlogged): Promise<void> {
-  await loadPrimaryCode(() => pause(PAUSE_FOR_APPLICATION_MS))
+async function loadAndWarmUp(open: OpenUnlogged, status: ClusterStatus): Promise<void> {
+  const { loadCodeFor } = await loadPrimaryCode(() => pause(PAUSE_FOR_APPLICATION_MS))
+  await loadCodeFor(status)
   if (hasUnixPaths() && existsSync(STAGE)) await warmUp(open)
 }
 
