@@ -154,6 +154,27 @@ test("a device that is removed during its refresh still hands the only valid pai
   expect([identityOf(profile), responsesIn(profile)]).toEqual([identity, 1])
 })
 
+test.each([
+  ["removes itself", false],
+  ["hears of its removal only while it leaves", true],
+])("beside a newer login, a device that %s keeps a pending revocation: %s", async (_, keeps) => {
+  const { as, desk, laptop } = await paired()
+  const { profile } = laptop
+  const [id, identity] = [ownId(laptop.session), identityOf(profile)]
+  await as.setOffline(true)
+  await laptop.session.logout({ revoke: true })
+  await as.setOffline(false)
+  const { accessToken } = await desk.session.login(await as.mint())
+  await soon(() => expect(laptop.session.peekToken()).toMatchObject({ accessToken }))
+  await laptop.session.close()
+  if (keeps) await desk.session.removeMember(id)
+  const session = await open({ profile, cluster })
+
+  await session.leave()
+
+  expect(identityOf(profile).equals(identity)).toBe(keeps)
+})
+
 test("a removed device keeps the token that it still has to revoke", async () => {
   const { as, desk, laptop } = await paired()
   const { profile, session } = laptop
