@@ -78,6 +78,37 @@ async function demandAtTheEnd(): Promise<void> {
   }
 }
 
+/**
+ * The first response is in the log, and the worker of a command that has ended still waits for the
+ * last one. The next command is open when that arrives, and closes at once.
+ */
+function closeAtTheEnd(usesLogin: boolean): Story {
+  return async () => {
+    for (const afterMs of [0, 100, 300, 600]) {
+      const options = { policy: grace(600), invited: ["full"], hasCommitter: true } as const
+      const home = await Scenario.withDevices(options)
+      const laptop = home.device(1)
+      const close = async (): Promise<void> => {
+        await home.finish(laptop.application.coordinator.close())
+        laptop.exit()
+      }
+      home.world.setRoute({ slowMs: 12_000 })
+      await home.getToken(laptop, { mode: "force" })
+      await home.until("both have the first pair", () => home.all("1.2"))
+      await close()
+      await home.finish(laptop.start())
+      if (usesLogin) await home.getToken(laptop)
+      await home.until("the worker has ended", () => !laptop.member.carrying)
+      home.world.setRoute({ slowMs: 0 })
+      await home.runFor(afterMs)
+      await close()
+      await home.runFor(MINUTE_MS)
+      if (home.status(0).generation < 3) throw new Error("the peer has kept the replaced pair")
+      await mustKeepLogin(home)
+    }
+  }
+}
+
 /** The hedge never arrives, so the first pair stays valid. No repeat may follow `act`. */
 function noLateRepeat(members: number, act: (cluster: Scenario) => Promise<unknown>): Story {
   return async () => {
@@ -169,5 +200,7 @@ export const GRACE_PERIODS: Readonly<Record<string, Story>> = {
   "a new member's refresh stops the worker": noLateRepeat(1, refreshOnNewMember),
   "a server that is only slow gets three requests at most": slowServer,
   "a hedge reconnects within a short period that repeats its tokens": outageAtTheHedge,
+  "a command that closes as the hedge ends passes the newest pair on": closeAtTheEnd(true),
+  "so does a command that only looks at the login": closeAtTheEnd(false),
   ...Object.fromEntries(RESTARTS),
 }

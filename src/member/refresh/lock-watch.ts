@@ -4,7 +4,8 @@
  *
  * - the release of its refresh lock, from just before the proposal until the log has the outcome;
  * - the outcome of a resend, or of a request without the lock that uses the refresh token up;
- * - a resend that is due within a committer's life.
+ * - a resend that is due within a committer's life;
+ * - the last response to a hedged request, which may replace a pair that the log already has.
  *
  * This file delivers none of them. The planner does that, from the journal.
  *
@@ -47,6 +48,7 @@ export class LockWatch {
    */
   readonly #proposing = new Map<string, number>()
   #awaitsBarrier = false
+  #awaitsWorker = false
   #cancelTimer: () => void = () => {}
 
   constructor(options: LockWatchOptions) {
@@ -97,6 +99,13 @@ export class LockWatch {
     this.#decide(this.#inherited)
   }
 
+  /** Called when the member begins to wait for a refresh worker, and when it has read the journal. */
+  workerAwaited(isAwaited: boolean): void {
+    if (isAwaited === this.#awaitsWorker) return
+    this.#awaitsWorker = isAwaited
+    this.update(false)
+  }
+
   /**
    * Called after each step of the planner, and after each batch of the log's inputs.
    *
@@ -110,13 +119,15 @@ export class LockWatch {
     // which would resend under that process's policy.
     const isResponsible = planner.isInUse || watchdog.limits !== undefined
     const owesOutcome = this.#owesOutcome()
-    const owes = owesOutcome || this.#owesResend(watchdog, isResponsible)
+    const owesPair = this.#owesPair()
+    const owes = owesOutcome || this.#owesResend(watchdog, isResponsible) || owesPair
     const isDecided = this.#decided === this.#unknown
     if (!owes && isDecided) {
       if (watchdog.isArmed) watchdog.disarm()
       return
     }
-    if (isResponsible) watchdog.arm()
+    // A refresh worker leaves a response without the marker to whichever process has the profile.
+    if (isResponsible || (owesPair && !watchdog.isArmed)) watchdog.arm()
     // A refresh that is about to start decides the proposals without a further entry.
     const isQuiet = !owesOutcome && !(planner.needsRefresh && this.#canTakeLock())
     if (isCaughtUp && isQuiet && !isDecided && !this.#awaitsBarrier) void this.#commitBarrier()
@@ -132,11 +143,21 @@ export class LockWatch {
 
   #owesOutcome(): boolean {
     const { planner, self, stateMachine } = this.#options
-    const { lock, pair, provider } = stateMachine.planned()
+    const { lock, pair } = stateMachine.planned()
     if (this.#proposing.size > 0) return true
     if (lock?.holder === self && (lock.doubt === null || planner.hasUnreportedAttempt)) return true
-    const usesTokenUp = provider?.settings.replayPolicy.type !== "multi-use"
-    return usesTokenUp && (planner.isSendingWithoutLock || planner.hasSuccessorOf(pair))
+    return this.#usesTokenUp() && (planner.isSendingWithoutLock || planner.hasSuccessorOf(pair))
+  }
+
+  /** True if the journal has a pair that the log lacks, or is about to get one. */
+  #owesPair(): boolean {
+    const { planner, stateMachine } = this.#options
+    const { pair } = stateMachine.planned()
+    return this.#usesTokenUp() && (this.#awaitsWorker || planner.hasSuccessorOf(pair))
+  }
+
+  #usesTokenUp(): boolean {
+    return this.#options.stateMachine.planned().provider?.settings.replayPolicy.type !== "multi-use"
   }
 
   /** Also sets a timer for the moment at which the result changes. */
