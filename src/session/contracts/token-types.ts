@@ -1,5 +1,6 @@
 /** The types of `getToken` and `idToken`: their options, and the tokens that they return. */
 
+import { omitUndefined } from "../../core/base/defined.ts"
 import { expiryDateMs } from "../../core/base/expiry.ts"
 import type { TokenTarget } from "../../core/oauth/targets.ts"
 import type { Clock } from "../../core/ports/clock.ts"
@@ -26,6 +27,17 @@ export interface Token {
   readonly epoch: number
   /** The granted scope, separated by spaces. Null if it is unknown. */
   readonly scope: string | null
+  /**
+   * The account's stable ID: the `sub` of the login's ID token. Together with `issuer` it identifies
+   * the account, so keep each account's data under both. Absent if the server names none, as
+   * without the scope `openid`.
+   */
+  readonly subject?: string | undefined
+  /**
+   * The server at which `subject` is unique: the provider's `issuer`, or else its token endpoint.
+   * Absent without `subject`, and with `follow`.
+   */
+  readonly issuer?: string | undefined
   /**
    * Where the token came from. `cache`: this member already had it. `refresh`: this member
    * refreshed. `adopted`: another member refreshed. `gateway`: a gateway sent it.
@@ -107,7 +119,8 @@ export type IdTokenOptions = Pick<GetTokenOptions, "minTtlMs" | "signal" | "time
 export function publicToken(token: CurrentToken, source: Token["source"], clock: Clock): Token {
   const { accessToken, dpopKey, tokenType, generation, epoch, lifetimeMs, scope } = token
   const expiresAt = expiryDateMs(token, clock)
-  const plain = { accessToken, tokenType, expiresAt, generation, epoch, scope, source }
+  const owner = omitUndefined({ subject: token.subject, issuer: token.issuer })
+  const plain = { accessToken, tokenType, expiresAt, generation, epoch, scope, source, ...owner }
   const whole = dpopKey === undefined ? plain : bound(plain, cachedProofSigner(dpopKey))
   return withIssueTime(whole, lifetimeMs === undefined ? undefined : expiresAt - lifetimeMs)
 }

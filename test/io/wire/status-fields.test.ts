@@ -11,7 +11,14 @@ import {
 const { Member, Status } = description.components.schemas
 
 /** These fields are for programs on the same machine. */
-const UNSENT = ["inDoubtSince", "lastResponse", "clockOffsetMs", "invitedBy", "knowsOnly"]
+const UNSENT = [
+  "inDoubtSince",
+  "lastResponse",
+  "clockOffsetMs",
+  "invitedBy",
+  "knowsOnly",
+  "neverMet",
+]
 const jsonName = (name: string): string =>
   name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 

@@ -9,11 +9,12 @@
 import { Announcer } from "#base/announcer"
 import { INITIAL_CLUSTER_STATUS } from "#internal/io/wire/status-fields"
 import type { Clock } from "#internal/core/ports/clock"
-import type {
-  ClusterStatus,
-  CoordinatorEvent,
-  CurrentToken,
-  TokenSource,
+import {
+  type ClusterStatus,
+  type CoordinatorEvent,
+  type CurrentToken,
+  loginFactsForStatus,
+  type TokenSource,
 } from "#internal/core/ports/coordinator"
 import type { BorrowedToken } from "./token.ts"
 import { isValid } from "#internal/member/remote/ipc-client"
@@ -98,6 +99,7 @@ export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements
     const commonFields = {
       ...INITIAL_CLUSTER_STATUS,
       ...this.#version,
+      ...loginFactsForStatus(this.#token),
       since: this.#sinceMs,
       quorum: true,
     }
@@ -160,6 +162,7 @@ export class OtherToolCoordinator extends Announcer<CoordinatorEvent> implements
       this.#token = {
         ...token,
         ...this.#version,
+        ...(subject !== null && { subject }),
         endsAtUptimeMs,
         scope: null,
         refreshedHere: false,

@@ -93,8 +93,11 @@ export function tokenFromGateway(value: unknown, clock: Clock): CurrentToken | n
   if (sent === null) return null
   const { heldMs, leftMs, unmet, ...token } = sent
   const untilMs = clock.uptimeMs() + Math.min(Math.max(heldMs, 0), REFRESH_LIMIT_WINDOW_MS)
+  const { issuer, subject } = checkIsObject(value, "token")
   return {
     ...token,
+    ...(typeof subject === "string" && { subject }),
+    ...(typeof issuer === "string" && { issuer }),
     expiresAtMs: clock.wallMs() + leftMs,
     endsAtUptimeMs: clock.uptimeMs() + leftMs,
     scope: null,

@@ -194,6 +194,8 @@ export const token: Check<CurrentToken> = shape({
   generation: count,
   epoch: count,
   refreshedHere: flag,
+  subject: maybe(longText),
+  issuer: maybe(text),
   client: maybe(clientIdentity),
   isUnconfigured: maybe(flag),
   requestedScope: maybe(scopeText),

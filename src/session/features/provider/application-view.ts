@@ -100,11 +100,13 @@ const STOPPED = /^(?:store_|host_|outdated|restored)/
 const OF_LOGIN: ReadonlySet<string> = new Set<keyof ClusterStatus>([
   "fallbackAdvice",
   "ifClosed",
+  "issuer",
   "lastResponse",
   "loginEndsAt",
   "lostScope",
   "standby",
   "stopsAt",
+  "subject",
   "takeoverAdvised",
 ])
 

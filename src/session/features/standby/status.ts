@@ -48,7 +48,9 @@ function versionFields({
   const members = shared.members.map((member) =>
     member.generation ? { ...member, generation: member.generation + shift } : member,
   )
-  return { epoch, generation, members, ...(isActive && { expiresAt: standby?.expiresAt ?? null }) }
+  if (!isActive) return { epoch, generation, members }
+  const { issuer, subject } = renumbered
+  return { epoch, generation, members, expiresAt: standby?.expiresAt ?? null, issuer, subject }
 }
 
 /** Why the standby login is in use. Null if the shared login is about to take over again. */
