@@ -8,8 +8,11 @@ import { text } from "node:stream/consumers"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
+import { isEnding } from "../src/hold-signals.ts"
 import type { RefreshOnceOptions } from "../src/types.ts"
 import { machine } from "./machine.ts"
+
+vi.mock("../src/hold-signals.ts", { spy: true })
 
 const REJECTED = /^REFRESH_ONCE_ON_SERVER: nothing was sent.*`store`.*`folder`/
 
@@ -27,11 +30,13 @@ async function listening(server: Server | http2.Http2Server): Promise<string> {
 }
 
 /** A login whose first token was rotated this long ago. */
-async function rotated(agoMs: number, options: RefreshOnceOptions = {}) {
+async function rotated(agoMs: number, options: RefreshOnceOptions = {}, isInterrupted = false) {
   const one = await machine()
   const start = () => one.start({ folder: undefined, ...options })
   let send = await start()
+  vi.mocked(isEnding).mockReturnValue(isInterrupted)
   const { refresh_token: newest } = await one.refresh(send)
+  vi.mocked(isEnding).mockReturnValue(false)
   vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + agoMs })
   const refresh = (token: unknown = one.first): Promise<string> =>
     one.refresh(send, token).then(
@@ -73,6 +78,25 @@ test("a recent cookie is answered, with one warning that names both options", as
   expect([await visit(), await visit()]).toEqual(["200", "200"])
 
   expect(warnings()).toEqual([expect.stringMatching(/^REFRESH_ONCE_ON_SERVER .*`store`.*`folder`/)])
+})
+
+test("a response that no caller has got is served late, but only once", async () => {
+  const { as, visit } = await rotated(61_000, {}, true)
+
+  expect(await visit()).toBe("200")
+  expect(await visit()).toMatch(REJECTED)
+  expect(as.counters().tokensSentTwice).toBe(0)
+})
+
+test("a late call that fails doesn't use that up", async () => {
+  const { as, visit } = await rotated(86_400_000, {}, true)
+  const refused = Object.assign(new Error("refused"), { code: "ECONNREFUSED" })
+  vi.spyOn(globalThis, "fetch").mockRejectedValueOnce(new TypeError("failed", { cause: refused }))
+  onTestFinished(() => vi.mocked(fetch).mockRestore())
+
+  expect(await visit()).toMatch(/^ECONNREFUSED/)
+  expect(await visit()).not.toMatch(REJECTED)
+  expect(as.counters().posts).toBe(2)
 })
 
 test("a tool that names its folder has no such limit", async () => {
