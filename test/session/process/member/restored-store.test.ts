@@ -3,14 +3,16 @@
 
 import {
   copyFileSync,
+  cpSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   utimesSync,
   writeFileSync,
 } from "node:fs"
-import { join, resolve } from "node:path"
+import { dirname, join, resolve } from "node:path"
 import { expect, test } from "vitest"
 import { genesis } from "../../../../src/core/raft/durability.ts"
 import type { Write } from "../../../../src/core/raft/types.ts"
@@ -82,6 +84,62 @@ test.each<readonly [string, Omit<Write, "seq">]>([
   expect(run().isRestored).toBe(true)
 })
 
+/** Returns a function that writes the files of now over the existing ones, as `cp -a` does. */
+function backUp(folder: string): () => void {
+  const backup = testDirectory()
+  cpSync(folder, backup, { recursive: true })
+  return () => {
+    const files = readdirSync(backup, { recursive: true, withFileTypes: true })
+    for (const { name, parentPath } of files.filter((one) => one.isFile()))
+      writeFileSync(
+        join(parentPath.replace(backup, folder), name),
+        readFileSync(join(parentPath, name)),
+      )
+  }
+}
+
+test.for([{ voters: ["a"] }, { voters: ["a", "b", "c"] }])(
+  "a backup that replaces the note too is recognized, with the voters $voters",
+  ({ voters }) => {
+    const { file, folder, run } = profile(voters)
+    run(ENTRIES)
+    const restore = backUp(dirname(file))
+    run({ append: [noop(3, 1)] })
+
+    restore()
+
+    expect([run().isRestored, run().isRestored]).toEqual([true, true])
+    run({ hard: { term: 2, votedFor: null } })
+    expect([run().isRestored, readdirSync(folder).length]).toEqual([false, 2])
+  },
+)
+
+test("neither a current backup nor one of only the notes makes a store look restored", () => {
+  const { file, folder, run } = profile(["a", "b", "c"])
+  run(ENTRIES)
+  const restoreNotes = backUp(folder)
+  run({ append: [noop(3, 1)] })
+
+  backUp(dirname(file))()
+  expect(run().isRestored).toBe(false)
+  restoreNotes()
+  expect(run().isRestored).toBe(false)
+})
+
+test("a marker that has missed a truncation, by a power failure or an older release, is ignored", () => {
+  const { folder, run } = profile(["a", "b", "c"])
+  const marker = (): string =>
+    join(folder, readdirSync(folder).find((name) => name.includes("@")) ?? "")
+  run(ENTRIES, { hard: { term: 2, votedFor: null } })
+  const before = marker()
+  run({ truncateFrom: 2 })
+
+  renameSync(marker(), before)
+
+  expect(run({ hard: { term: 2, votedFor: "c" } }).isRestored).toBe(false)
+  expect(readdirSync(folder).map((name) => name.split("@")[1])).toEqual([undefined, "2.1"])
+})
+
 test("a store is not taken for a restored one after a leader has truncated it or it was compacted", () => {
   const { run } = profile(["a", "b", "c"])
   run(ENTRIES, { hard: { term: 2, votedFor: null }, truncateFrom: 2 })
@@ -137,12 +195,12 @@ test("notes about stores that nobody has used for a year are deleted when a new 
   const { file, folder, found, remove, run } = profile(["a"])
   run(ENTRIES)
   const [old = ""] = readdirSync(folder)
-  utimesSync(join(folder, old), 0, 0)
+  for (const name of readdirSync(folder)) utimesSync(join(folder, name), 0, 0)
   remove(file)
   found("another cluster")
   run(ENTRIES)
 
-  expect(readdirSync(folder)).toEqual([expect.not.stringContaining(old)])
+  expect(readdirSync(folder)).toEqual(Array(2).fill(expect.not.stringContaining(old)))
 })
 
 test("a store can be used even if its note can be neither written nor read", () => {
