@@ -32,7 +32,7 @@ const TASKS: Readonly<Record<string, string>> = {
   Status: `describeStage StageDescription StageAction ClusterStatus Stage MemberStatus IfClosed
     SessionEvent AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
     Reason`,
-  "Custom pairing": `session.leaveTicket session.admitMember joinCluster JoinClusterOptions Joined
+  "Custom pairing": `session.leaveTicket session.admitMember joinCluster JoinClusterOptions JoinStep Joined
     Inviter prepareJoin JoinOptions Joining Newcomer`,
   "Sessions without a profile": `GatewaySessionOptions FollowerSessionOptions FollowedTool
     FleetSessionOptions FleetStoreOptions FleetKey openAccounts AccountsOptions Accounts`,

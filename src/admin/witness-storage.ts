@@ -1,7 +1,9 @@
 /** What the setup of a storage witness checks outside the member. */
 
+import { tryOrNull } from "../core/base/errors.ts"
 import { StorageError } from "../core/ports/witness-storage.ts"
-import { isWitnessUrl } from "../io/wire/options/witness-url.ts"
+import { parseTicket } from "../io/crypto/ticket.ts"
+import { isWitnessUrl, urlForTicket } from "../io/wire/options/witness-url.ts"
 import { isBucket } from "../io/witness-storage/bucket-environment.ts"
 import { gitStorage } from "../io/witness-storage/git.ts"
 import { isLocalPath } from "../io/witness-storage/local-path.ts"
@@ -15,6 +17,11 @@ const READ_MS = 10_000
 /** True for a valid URL at which git needs credentials. */
 export function isRemoteRepository(url: string): boolean {
   return isWitnessUrl(url) && !isBucket(url) && !isLocalPath(url)
+}
+
+/** Returns the URL that a ticket suggests. Null for a code, and for a URL that no ticket may name. */
+export function storageNamedBy(ticket: string): string | null {
+  return urlForTicket(tryOrNull(() => parseTicket(ticket))?.storage ?? "")
 }
 
 /** Returns why git can't read the repository, or null if it can. Nothing is written. */

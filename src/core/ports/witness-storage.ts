@@ -24,6 +24,8 @@ export interface BucketKeys {
 export interface WitnessStorage {
   /** Why the storage may cost the login although it works. It may be known only after a read. */
   readonly warning?: StorageWarning | undefined
+  /** True if each call opens an SSH connection, of which a host may allow only a few. */
+  readonly opensSshConnections?: () => boolean
   /** Resolves with null only if the storage has responded that there is no such object. */
   read(): Promise<ObjectVersion | null>
   /**

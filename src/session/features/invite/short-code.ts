@@ -11,7 +11,6 @@ import {
   tryOrNull,
   type QuorateError,
   usageError,
-  retryableError,
   refusedError,
 } from "../../../core/base/errors.ts"
 import { nodeCrypto } from "../../../io/crypto/node-crypto.ts"
@@ -36,7 +35,7 @@ import {
   startInvitationNode,
 } from "../../../io/network/invitation-node.ts"
 import { type CodeMessage, parseCodeMessage } from "../../../io/wire/pairing.ts"
-import { invitationClosed, inviterUnreachableHint } from "./ticket-client.ts"
+import { invitationClosed, inviterUnreachable, inviterUnreachableHint } from "./ticket-client.ts"
 
 const SEED_BYTES = 32
 /**
@@ -144,8 +143,7 @@ export async function fetchTicketForCode(text: string, signal?: AbortSignal): Pr
     signal,
   })
   if (knocked.type === "unreachable") {
-    throw retryableError(
-      "TIMEOUT",
+    throw inviterUnreachable(
       `no device responds at ${address} (${knocked.codes.join(", ") || "unknown"})`,
       `${inviterUnreachableHint([address])} The code can still be used`,
     )

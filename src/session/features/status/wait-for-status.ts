@@ -68,10 +68,12 @@ export function hasLoadedSavedState(status: ClusterStatus, saved: SavedCluster):
 /** Waits until the new device has this member's log, has left again, or has taken too long. */
 export async function waitUntilCaughtUp(
   session: Pick<Session, "status">,
-  { did }: Joiner,
+  { did, throughStorage }: Joiner,
   signal: AbortSignal,
   stayingMs: number = STAYING_MS,
 ): Promise<void> {
+  // Such a device gets the log from the storage, and may never connect.
+  if (throughStorage === true) return
   const key = did.slice("did:key:".length)
   const beganMs = performance.now()
   let cameMs: number | null = null

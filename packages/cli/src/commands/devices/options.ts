@@ -47,6 +47,7 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .option("--listen <address>", "address to listen on; repeatable", collectRepeatedOption)
     .option("--name <name>", "device name shown to other devices (default: the hostname)")
     .option("--key <place>", "where to store the profile's encryption key; see init")
+    .option("--yes", "use the storage that the ticket names, without asking")
     .addHelpText("after", JOIN_EXAMPLE)
     .action(lazyCommandAction(context, () => import("./join.ts"), "join"))
   program
@@ -85,7 +86,8 @@ Example:
   quorate join --listen 4001 -`
 
 const WITNESS_EXAMPLE = `
-Run it once on each device, with the same URL. The storage holds one encrypted object and never sees a token. git must work without a prompt.
+A second device that joins afterwards gets the URL with its ticket. On any other device, run it with the same URL.
+The storage holds one encrypted object and never sees a token. git must work without a prompt.
 A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, which are saved encrypted. Run it again to replace them.
 A third device needs --vote, or your answer at a terminal. Up to seven can vote; without the storage, a quorum then needs all of them.
 \`quorate remove storage\` removes the witness.
