@@ -40,7 +40,7 @@ export interface StoredObject extends ObjectVersion {
 
 type Place = "elsewhere" | "object"
 
-const LATE_MS = 20_000
+export const LATE_MS = 20_000
 /** A member may give up on calls that take longer. */
 const PROMPT_MS = 4_000
 

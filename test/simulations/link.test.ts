@@ -1,0 +1,32 @@
+/** Linking through the storage, with each trouble at each call of the storage. */
+
+import { expect, test } from "vitest"
+
+import { ALL_TROUBLES, link } from "../../cluster/simulate/story/link.ts"
+import { seededRandom } from "../../src/core/base/random.ts"
+
+const PLAIN = { trouble: null, step: 0, callMs: 1_000, confirms: false }
+
+test.for([false, true])("one ticket links two computers (confirms: %s)", async (confirms) => {
+  const { steps, tickets } = await link(seededRandom(1), { ...PLAIN, confirms })
+
+  expect(tickets).toBe(1)
+  expect(steps).toBeLessThan(confirms ? 30 : 24)
+})
+
+test.for(ALL_TROUBLES)(
+  "they are linked in the end, whenever this happens: %s",
+  { tags: ["long"] },
+  async (trouble) => {
+    const { steps } = await link(seededRandom(1), PLAIN)
+    const failures: string[] = []
+
+    for (let step = 0; step < steps; step += 1) {
+      await link(seededRandom(1), { ...PLAIN, trouble, step }).catch((error: Error) =>
+        failures.push(`step ${step}: ${error.message}`),
+      )
+    }
+
+    expect(failures).toEqual([])
+  },
+)
