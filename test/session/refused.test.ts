@@ -67,3 +67,17 @@ test("if the server's metadata name another issuer, the error says so, and no re
   })
   expect(as.asked).toEqual([])
 })
+
+test.for([
+  ["invalid_request", "`refreshParameters`"],
+  ["invalid_target", "`resource`"],
+])("after %s, the hint names %s, and nothing claims a revocation", async ([error, option]) => {
+  const { clientId, issuer } = await mockedServer(() => [400, { error }])
+  const session = await open({ profile: directory(), provider: { issuer, clientId } })
+  await session.login({ ...TOKENS, expires_in: 0 })
+
+  const { hint, message } = await refused(session)
+
+  expect(hint).toContain(option)
+  expect(message).not.toContain("revoked")
+})

@@ -34,6 +34,8 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   'way: "device"': "`quorate login --device`",
   dpop: "--dpop",
   targets: "--target",
+  resource: "--resource",
+  refreshParameters: "--refresh-parameter NAME=VALUE",
   redirectUri: "`quorate login --redirect-uri URI`",
   issuer: "`quorate up --issuer URL`",
   scope: "`quorate up --scope SCOPES`",

@@ -27,7 +27,7 @@ export interface RefreshParameterOptions {
 /** The parameters that a request already has, or that would change its type. */
 const TAKEN = new Set(
   `grant_type refresh_token client_id client_secret client_assertion client_assertion_type code code_verifier
-   redirect_uri device_code`.split(/\s+/),
+   device_code`.split(/\s+/),
 )
 /**
  * The limit for all names and values together, in characters. They are stored with the refresh
@@ -78,12 +78,13 @@ function parameterProblem(name: string, value: unknown): string | null {
 
 /**
  * Returns the parameters for the request that gets a login's first tokens. `scope` is left out,
- * because RFC 6749 §4.1.3 doesn't allow it there.
+ * because RFC 6749 §4.1.3 doesn't allow it there, and `redirect_uri`, which is the login's own.
  */
 export function exchangeParameters(
   loginParameters: RefreshParameters | null,
 ): RefreshParameters["parameters"] {
-  return (loginParameters?.parameters ?? []).filter(([name]) => name !== "scope")
+  const parameters = loginParameters?.parameters ?? []
+  return parameters.filter(([name]) => name !== "scope" && name !== "redirect_uri")
 }
 
 /** Returns the APIs that the login is for. The login page needs them too. */

@@ -91,11 +91,32 @@ export function loginRequired(status: ClusterStatus): QuorateError {
   const elsewhere = asksForLogin(facts) ? null : cause === "stuck" ? title : action
   const hint = elsewhere ?? "call `login()`"
   const mayTakeOver = status.takeoverAdvised === true
-  return new QuorateError("LOGIN_REQUIRED", "login", `a login is needed (${cause ?? "unknown"})`, {
-    hint: mayTakeOver ? `${hint}. ${takeoverHint(null)}` : hint,
-    problem: mayTakeOver ? "takeover_advised" : undefined,
-    statusCause: cause ?? undefined,
-  })
+  const error = new QuorateError(
+    "LOGIN_REQUIRED",
+    "login",
+    `a login is needed (${cause ?? "unknown"})`,
+    {
+      hint: mayTakeOver ? `${hint}. ${takeoverHint(null)}` : hint,
+      problem: mayTakeOver ? "takeover_advised" : undefined,
+      statusCause: cause ?? undefined,
+    },
+  )
+  return withOptionHint(error)
+}
+
+/** The options of a login that may help if the server rejects a refresh with this error code. */
+const OPTION_HINTS: ReadonlyMap<string | undefined, string> = new Map([
+  [
+    "invalid_request",
+    "If the server needs a further parameter in each refresh, such as redirect_uri, log in with `refreshParameters`.",
+  ],
+  ["invalid_target", "A new login can name another API, or none, with `resource`."],
+])
+
+/** Banners don't name these options, because only developers can set them. */
+function withOptionHint(error: QuorateError): QuorateError {
+  const option = OPTION_HINTS.get(error.statusCause)
+  return option === undefined ? error : withSentence(error, option)
 }
 
 /**
@@ -107,7 +128,7 @@ export function withFirstRefreshHint(
   error: QuorateError,
   token: CurrentToken | null,
 ): QuorateError {
-  const { code, hint, message, statusCause } = error
+  const { code, statusCause } = error
   const isFirst = token?.isOwn === true && token.generation === 1
   if (!isFirst || statusCause === undefined || needsUser(statusCause)) return error
   const isRefusal =
@@ -116,7 +137,12 @@ export function withFirstRefreshHint(
       : UNEXPLAINED.has(reasonOf("connecting", statusCause))
   if (!isRefusal) return error
   const grant = `This was the login's first refresh, so the client may lack the grant type "Refresh token" at the provider.`
-  return withErrorMessage(error, message, `${hint?.replace(/\.?$/, ".") ?? ""} ${grant}`.trim())
+  return withSentence(error, grant)
+}
+
+function withSentence(error: QuorateError, sentence: string): QuorateError {
+  const before = error.hint?.replace(/\.?$/, ".") ?? ""
+  return withErrorMessage(error, error.message, `${before} ${sentence}`.trim())
 }
 
 /** The refusals whose own hint doesn't name the grant type. */
@@ -275,7 +301,7 @@ export function failFastError(
   const options = { hint: hint || undefined, problem: doubtProblemOf(status), statusCause: cause }
   return failure === "fault"
     ? new QuorateError("NO_VALID_TOKEN", "retryable", message, options)
-    : new QuorateError("CLIENT_REFUSED", "refused", message, options)
+    : withOptionHint(new QuorateError("CLIENT_REFUSED", "refused", message, options))
 }
 
 /** The error for a caller that makes only one attempt, after that attempt has failed. */

@@ -7,6 +7,7 @@ import { type Command, Option } from "commander"
 
 import { type Context, lazyCommandAction } from "../../context.ts"
 import { DAY_MS, durationOptionParser } from "../../terminal/seconds.ts"
+import { collectRepeatedOption } from "../devices/options.ts"
 
 export function addBasicCommands(program: Command, context: () => Context): void {
   program
@@ -86,7 +87,12 @@ function addForPrograms(program: Command, context: () => Context): void {
     .option(
       "--field <name=value>",
       "the file's name for access_token, refresh_token or expires_at, or time=local; repeatable",
-      (text: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), text],
+      collectRepeatedOption,
+    )
+    .option(
+      "--refresh-parameter <name=value>",
+      "an extra parameter for the refresh request; repeatable",
+      collectRepeatedOption,
     )
     .option(
       "--min-ttl <time>",

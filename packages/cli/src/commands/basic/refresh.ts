@@ -23,6 +23,7 @@ export interface RefreshOptions {
   readonly at?: string
   /** `NAME=VALUE` for each of the file's names that is not recognized. */
   readonly field?: readonly string[]
+  readonly refreshParameter?: readonly string[]
   /** In ms, like `timeout`. */
   readonly minTtl?: number
   readonly rejected?: string
@@ -52,6 +53,7 @@ export async function refresh(
     force,
     issuer,
     minTtlMs: minTtl,
+    refreshParameters: parseNameValueOptions("--refresh-parameter", options.refreshParameter),
     rejected,
     // The executable can't run another program's file, but it can run one from its input.
     sender: isQuorateExecutable() ? [process.execPath, `${PROGRAM_OPTION}stdin`] : undefined,
