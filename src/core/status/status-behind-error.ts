@@ -23,12 +23,20 @@ const ON_ABSENT_DEVICE: ReadonlySet<string | null> = new Set([
   "stuck",
 ])
 
+/** Returns the sentence for a failed login whose cause would be described as that of a refresh. */
+export function loginReasonOf(error: ErrorFacts): "earlier_grant" | "login_refused" | null {
+  if (error.problem === "earlier_grant") return "earlier_grant"
+  const isRefusal = error.code === "LOGIN_FAILED" && error.statusCause?.startsWith("http_4")
+  return isRefusal === true ? "login_refused" : null
+}
+
 /** Only the stage and its cause. Null if the error names no cause. */
 export function stageBehind(error: ErrorFacts): StageStatus | null {
   const { code, kind, problem, statusCause: cause } = error
   const hasLeft = problem === "signed_out"
   const stage = kind === "login" || code === "NOT_A_MEMBER" ? "relogin" : "connecting"
-  return cause === undefined ? null : { stage, cause, hasLeft, suspects: [], members: [] }
+  if (cause === undefined || loginReasonOf(error) !== null) return null
+  return { stage, cause, hasLeft, suspects: [], members: [] }
 }
 
 /** Null if the error says nothing about the state of the login. */

@@ -93,7 +93,8 @@ export async function discover(
   if (cause instanceof QuorateError) throw cause
   const code = errorCodeFor(cause)
   if (REFUSED.has(meaningOfCause(code))) throw metadataRefused(issuer, code)
-  const usual = isOutage(code) ? "Try again later." : HINT
+  const check = code.startsWith("http_4") ? "the issuer URL" : "the issuer URL and the network"
+  const usual = isOutage(code) ? "Try again later." : `Check ${check}. ${HINT}`
   const hint = code === "EAI_AGAIN" ? "Check the network." : (hintForErrorCode(code) ?? usual)
   throw discoveryFailed(issuer, code, withConnectionHint(hint, code))
 }
@@ -139,7 +140,7 @@ const MISSING = /^http_4(?:04|10)$/
 /** Errors of the network, as Node calls them. */
 const UNREACHED = /^(?:E[A-Z]+|EAI_AGAIN|TIMEOUT|PROXY_\w+)$/
 const HINT =
-  "Check the issuer URL and the network. Correct a wrong URL with `issuer`. For a server without metadata, name its endpoints with `{ tokenEndpoint, authorizationEndpoint }`."
+  "Correct a wrong URL with `issuer`. For a server without metadata, name its endpoints with `{ tokenEndpoint, authorizationEndpoint }`."
 /** A server behind a proxy that terminates TLS may not know that its public address has https. */
 export const INSECURE_METADATA_HINT =
   "Codes and tokens need https. The server's administrator has to set its public URL, or let it trust its reverse proxy's forwarded headers."
@@ -208,7 +209,8 @@ export function checkMetadata(
   const tokenEndpoint =
     endpoints.token ?? endpointsOf(known, issuer).refresh ?? server.token_endpoint
   const { revocation_endpoint: revocation } = server
-  if (typeof tokenEndpoint !== "string") throw discoveryFailed(issuer, "NO_TOKEN_ENDPOINT", HINT)
+  if (typeof tokenEndpoint !== "string")
+    throw discoveryFailed(issuer, "NO_TOKEN_ENDPOINT", `Check the issuer URL. ${HINT}`)
   if (!isEndpointAllowedForIssuer(issuer, tokenEndpoint))
     throw insecureTokenEndpoint(issuer, tokenEndpoint)
   const revocable = revocation !== undefined && isEndpointAllowedForIssuer(issuer, revocation)
@@ -238,7 +240,7 @@ function otherIssuer(issuer: string, own: string): QuorateError {
 function metadataRefused(issuer: string, code: string): QuorateError {
   const message = `${quoteUrl(issuer)} rejected the request for its metadata (${code})`
   return new QuorateError("DISCOVERY_FAILED", "retryable", message, {
-    hint: `${HINT} If the server wants a key, check the provider's headers.`,
+    hint: `Check the issuer URL. ${HINT} If the server wants a key, check the provider's headers.`,
     statusCause: "metadata_refused",
   })
 }

@@ -14,7 +14,7 @@ import {
   processDeviceAuthorizationResponse,
   processDeviceCodeResponse,
 } from "oauth4webapi"
-import { isQuorateError, type QuorateError, refusedError } from "../../../core/base/errors.ts"
+import { type QuorateError, refusedError } from "../../../core/base/errors.ts"
 import { parseBody } from "../../../core/oauth/json.ts"
 import { exchangeParameters, resourcesOf } from "../../../core/oauth/refresh-parameters.ts"
 import { parseLifetimeSeconds } from "../../../core/oauth/answers/lifetime.ts"
@@ -136,7 +136,8 @@ async function inStandardForm(answer: Response): Promise<Response> {
   const text = await answer.text()
   const body = parseBody(text)
   const { status } = answer
-  if (body === null) return new Response(text, { headers: answer.headers, status })
+  if (body === null)
+    return new Response(text === "" ? null : text, { headers: answer.headers, status })
   const { expires_in: life, interval, ...rest } = body
   const numbers = {
     expires_in: parseLifetimeSeconds(life) ?? CODE_SECONDS,
@@ -214,8 +215,6 @@ async function askForTokens(
     answer = await deviceCodeGrantRequest(server, client, authentication, deviceCode, whole)
   } catch (error) {
     request.signal.throwIfAborted()
-    // The client may have a wrong secret. Asking until the code ends would only hide that.
-    if (isQuorateError(error) && error.statusCause === "http_401") throw error
     return { error }
   }
   try {

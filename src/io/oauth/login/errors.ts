@@ -9,6 +9,7 @@ import {
   OperationProcessingError,
   ResponseBodyError,
   UnsupportedOperationError,
+  WWWAuthenticateChallengeError,
 } from "oauth4webapi"
 
 import {
@@ -20,6 +21,7 @@ import {
   withErrorMessage,
 } from "../../../core/base/errors.ts"
 import { quoteUrl, shownUrl } from "../../../core/base/shown-url.ts"
+import { causeOfStatus } from "../../../core/oauth/answers/http-status.ts"
 import { isCauseCode } from "../../../core/oauth/cause.ts"
 import { withConnectionHint } from "../../http/proxy.ts"
 import { errorCodeFor, hintForErrorCode } from "../metadata.ts"
@@ -38,7 +40,7 @@ export interface FailingStep {
    * could repeat.
    */
   readonly hasSecrets: boolean
-  /** Says what to change after this OAuth error code. */
+  /** Says what to change after this OAuth error code, or after a cause such as `http_403`. */
   readonly refusal: (word: string) => Advice
   /** Says what to do if the user hasn't finished in time. */
   readonly timeoutHint?: string | undefined
@@ -71,6 +73,8 @@ export function stepError(step: FailingStep, error: unknown): QuorateError {
     return withErrorMessage(error, `${error.message}, at ${step.name}`, error.hint)
   }
   if (isServerError(error)) return refusal(step, error)
+  const status = statusIn(error)
+  if (status !== null && status >= 400) return refusalWithoutCode(step, status)
   const word = errorCodeOf(error)
   if (word === JWT_TIMESTAMP_CHECK) {
     const message = `the ID token isn't valid at the time of this computer's clock (${word})`
@@ -90,7 +94,7 @@ export function stepError(step: FailingStep, error: unknown): QuorateError {
   if (error instanceof OperationProcessingError) {
     return refusedError(
       "LOGIN_FAILED",
-      `the response to ${step.name} doesn't match this server (${word})`,
+      `the response to ${step.name} doesn't match this server (${status !== null && status >= 300 ? `HTTP ${status}` : word})`,
       "Check the issuer's address and the network. Another server, a proxy or a firewall may have responded.",
     )
   }
@@ -121,6 +125,32 @@ function refusal(step: FailingStep, error: ServerError): QuorateError {
     // not allowed.
     statusCause: word === "unauthorized_client" ? "client_refused" : word,
   })
+}
+
+/** Returns the HTTP status of a response that oauth4webapi couldn't read. */
+function statusIn(error: unknown): number | null {
+  if (error instanceof WWWAuthenticateChallengeError) return error.status
+  const cause = error instanceof OperationProcessingError ? error.cause : null
+  return cause instanceof Response ? cause.status : null
+}
+
+/** For an error status whose body isn't that of RFC 6749 §5.2. */
+function refusalWithoutCode(step: FailingStep, status: number): QuorateError {
+  const statusCause = causeOfStatus(status)
+  if (status >= 500 || status === 429) return stepError(step, unavailableError(status))
+  const message = `the server rejected the login at ${step.name} (HTTP ${status}). quorate asked ${step.asked}`
+  // A 401 without an error code doesn't prove that the client is wrong, and a 408 is a time-out.
+  const kind = status === 401 || status === 408 ? "retryable" : "refused"
+  return new QuorateError("LOGIN_FAILED", kind, message, {
+    ...step.refusal(statusCause),
+    statusCause,
+  })
+}
+
+/** The error for a 429 or a 5xx. */
+export function unavailableError(status: number): QuorateError {
+  const message = `the server is not available at the moment (HTTP ${status})`
+  return retryableError("LOGIN_FAILED", message, "Log in again later.")
 }
 
 /** True if the URL has a part that outputs hide, such as a query. */

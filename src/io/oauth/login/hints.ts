@@ -41,6 +41,14 @@ export function scopeHint({ defaultScope, scope }: AskedLogin): string {
   return `quorate has chosen that scope. Allow it for this client and user at the provider. Or set ${other} with \`scope\`.`
 }
 
+/** For `invalid_target` (RFC 8707 §2). */
+export const RESOURCE_HINT: string =
+  "The server doesn't accept the API that the tokens are for. Allow this client that API at the provider. Or choose another one, or none, with `resource`."
+
+/** Gitea answers with `server_error` if the user has already granted the client another scope. */
+export const EARLIER_GRANT_HINT: string =
+  "If you have authorized this client before with another scope, the server may reject the change. Then revoke that grant in your account's settings at the provider, and log in again."
+
 export function clientHint({ credential }: AskedLogin): string {
   const id = "If the client ID is wrong, correct it with `clientId`."
   switch (credential) {

@@ -6,8 +6,7 @@
  */
 
 import type { CustomFetchOptions } from "oauth4webapi"
-import { QuorateError, retryableError } from "../../../core/base/errors.ts"
-import { causeOfStatus, meaningOfStatus } from "../../../core/oauth/answers/http-status.ts"
+import { meaningOfStatus } from "../../../core/oauth/answers/http-status.ts"
 import {
   decodeResponseText,
   normalizeTokenResponse,
@@ -24,6 +23,7 @@ import {
 import { ProofSigner } from "../proofs.ts"
 import { TOKEN_BODY_BYTES_MAX } from "../../http/read-response.ts"
 import { sendSmallRequest } from "../../http/small-request.ts"
+import { unavailableError } from "./errors.ts"
 
 type Options = CustomFetchOptions<"POST", URLSearchParams> & {
   readonly format?: RequestFormat | undefined
@@ -50,10 +50,7 @@ export async function send(
   onHeaders?.([...headers])
   const text = decodeResponseText(new Uint8Array(await response.arrayBuffer()))
   const meaning = meaningOfStatus(status)
-  if (meaning === "busy" || meaning === "server-failed") {
-    const message = `the server is not available at the moment (HTTP ${status})`
-    throw retryableError("LOGIN_FAILED", message, "Log in again later.")
-  }
+  if (meaning === "busy" || meaning === "server-failed") throw unavailableError(status)
   const body = parseBody(text) ?? {}
   const error = errorCodeIn(response, text, body["error"])
   // Correct the status too, because GitHub sends errors with status 200.
@@ -131,19 +128,11 @@ export async function peekJsonBody(answer: Response): Promise<JsonObject> {
 
 /**
  * Returns the response's error code. If a 401 names a way to authenticate, it means
- * `invalid_client`, even if the body doesn't say so (RFC 6749 §5.2).
- *
- * @throws QuorateError `LOGIN_FAILED` (retryable) for any other 401 without an error code. It can
- *   come from a firewall or a proxy, and doesn't mean that the server rejects the client.
+ * `invalid_client`, even if the body doesn't say so (RFC 6749 §5.2). A page with such a header
+ * can come from a proxy.
  */
 function errorCodeIn({ headers, status }: Response, text: string, field: unknown): string | null {
   if (typeof field === "string" && field !== "") return field
-  if (status !== 401) return null
-  const isPage = /^\s*</.test(text)
-  if (headers.has("www-authenticate") && !isPage) return "invalid_client"
-  const message = "the server, or a firewall in front of it, rejected the login without a reason"
-  throw new QuorateError("LOGIN_FAILED", "retryable", `${message} (HTTP 401)`, {
-    hint: "Log in again later or from another network. If that doesn't help, check the client ID and its secret.",
-    statusCause: causeOfStatus(status),
-  })
+  const isChallenge = status === 401 && headers.has("www-authenticate") && !/^\s*</.test(text)
+  return isChallenge ? "invalid_client" : null
 }

@@ -105,11 +105,12 @@ const onDevice = (at: LoginServer): Promise<LoginResponse> => deviceLogin(at, ()
 const inBrowser = (
   at: LoginServer,
   show: (url: string) => void = () => {},
+  result = "code=c",
 ): Promise<LoginResponse> => {
   const uri = "com.example.app:/callback"
   const redirect = {
     uri,
-    answer: (state: string) => Promise.resolve(new URL(`${uri}?code=c&state=${state}`)),
+    answer: (state: string) => Promise.resolve(new URL(`${uri}?${result}&state=${state}`)),
     end: () => Promise.resolve(),
     close: () => {},
   }
@@ -187,6 +188,44 @@ test.for([
     await expect(inBrowser(await server(answers))).rejects.toMatchObject(unclear)
   },
 )
+
+const TEXT = { "content-type": "text/plain" }
+
+test.for([400, 401, 403, 404, 405])(
+  "a %i without an OAuth body keeps its status at each step, with that step's advice",
+  async (status) => {
+    const answers = [{ status, body: "No", headers: TEXT }]
+    const failed = (error: unknown): unknown => error
+    const errors = [
+      await inBrowser(await server(answers)).catch(failed),
+      await onDevice(await server(answers)).catch(failed),
+      await onDevice(await server(answers, {}, /device/)).catch(failed),
+    ]
+
+    expect(errors).toMatchObject(
+      ["exchange of the", "token request of the device", "start of the device"].map((step) => ({
+        message: expect.stringMatching(`${step}.*HTTP ${status}`),
+        hint: expect.stringMatching(/^(?!.*network).*`clientSecret`/),
+        statusCause: `http_${status}`,
+      })),
+    )
+  },
+)
+
+test("`invalid_target` names the option `resource` in both flows", async () => {
+  const answers = [{ status: 400, body: { error: "invalid_target" } }]
+  const named = { statusCause: "invalid_target", hint: expect.stringMatching(/with `resource`\.$/) }
+
+  await expect(inBrowser(await server(answers))).rejects.toMatchObject(named)
+  await expect(onDevice(await server(answers, {}, /device/))).rejects.toMatchObject(named)
+})
+
+test("`server_error` on the consent page names an earlier grant as a possible cause", async () => {
+  await expect(inBrowser(await server([]), undefined, "error=server_error")).rejects.toMatchObject({
+    hint: expect.stringContaining("revoke that grant"),
+    problem: "earlier_grant",
+  })
+})
 
 test("a browser login that ends with a 502 can be retried", async () => {
   const failed = { code: "LOGIN_FAILED", kind: "retryable", message: expect.stringMatching(/502/) }
