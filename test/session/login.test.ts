@@ -395,3 +395,48 @@ test.for([
     expect((error as QuorateError).hint?.includes("grant type")).toBe(namesGrantType)
   },
 )
+
+test("a refresh carries the `redirect_uri` of its parameters, and the code's exchange its own", async () => {
+  const as = await mockedServer()
+  const provider = { clientId: as.clientId, issuer: as.issuer }
+  const session = await open({ profile: directory(), provider })
+  const refreshParameters = { redirect_uri: "https://app.example/back" }
+  const { login, url } = await begun(session, { refreshParameters })
+  const asked = new URL(url).searchParams
+  await fetch(`${asked.get("redirect_uri")}?code=1&state=${asked.get("state")}`)
+
+  await session.getToken({ rejected: (await login).accessToken })
+
+  expect(as.tokenRequests().map((form) => form.getAll("redirect_uri"))).toEqual([
+    [asked.get("redirect_uri")],
+    ["https://app.example/back"],
+  ])
+})
+
+test.for([
+  ["as it is", (address: string) => address],
+  ["in quotes", (address: string) => ` '${address}'\n`],
+  ["without its scheme", (address: string) => address.slice("http://".length)],
+  ["with a line break", (address: string) => `"${address.slice(0, 40)}\n  ${address.slice(40)}"`],
+] as const)("a loopback redirect can be passed to `takeRedirect` %s", async ([, pasted]) => {
+  const as = await mockedServer()
+  const provider = { clientId: as.clientId, issuer: as.issuer }
+  const session = await open({ profile: directory(), provider })
+  const { login, url } = await begun(session, { redirectUri: "http://localhost/callback" })
+  const { redirect_uri: uri, state } = Object.fromEntries(new URL(url).searchParams)
+  const address = `${uri}?code=c&state=${state}`
+  const wrong = [
+    "c",
+    `${uri}?code=c`,
+    `${uri}?code=c&state=x`,
+    `${as.issuer}?code=c&state=${state}`,
+  ]
+
+  expect(wrong.filter((one) => session.takeRedirect(one))).toEqual([])
+  expect([pasted(address), address].map((one) => session.takeRedirect(one))).toEqual([true, false])
+
+  expect(await login).toMatchObject({ epoch: 1 })
+  expect(as.tokenRequests().map((form) => [form.get("code"), form.has("code_verifier")])).toEqual([
+    ["c", true],
+  ])
+})

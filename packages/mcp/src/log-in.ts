@@ -5,13 +5,12 @@
  */
 
 import { isQuorateError } from "#base/errors"
+import { findServer } from "#oauth/servers/find"
 import { machineLock } from "#system/lock"
 import { type KeepAccessToken, loginOrKeepAccessToken } from "#plugin/handover"
-import { describeStage, type StageDescription } from "#api/describe"
-import { describeError } from "#api/describe-error"
 import { openSession } from "#api/open"
 import { wasAdmitted } from "#plugin/inspect"
-import type { ClusterStatus, LoginOptions, LoginStep } from "#api/types"
+import type { ClusterStatus, LoginOptions, LoginStep, Session } from "#api/types"
 import { findLogin, type FoundLogin } from "./find-login.ts"
 import { finishJoin } from "./finish-join.ts"
 import {
@@ -24,9 +23,13 @@ import {
 import type { LoginProgress, LoginFolder, RemoteRecord } from "./login-folder.ts"
 import type { RemoteLoginOptions } from "./login-options.ts"
 import { loginIdentityOptions, redirectUris } from "./redirect-ports.ts"
+import { resourceFor } from "./resource.ts"
 import { deleteAccessOnlyLogin, saveAccessOnlyLogin, readAccessOnlyLogin } from "./short-login.ts"
 import { isClientUnknown } from "./unknown-client.ts"
 import { endUnusedLogins } from "./unused-logins.ts"
+
+/** Gets each step of a login, and the session that takes a pasted redirect. */
+export type Progress = (step: LoginStep, session: Pick<Session, "takeRedirect">) => void
 
 export type LoginResult =
   | "done"
@@ -39,7 +42,7 @@ export type LoginResult =
 export async function logIn(
   folder: LoginFolder,
   options: RemoteLoginOptions,
-  progress: (step: LoginStep) => void,
+  progress: Progress,
   signal: AbortSignal,
 ): Promise<LoginResult> {
   folder.create()
@@ -47,11 +50,11 @@ export async function logIn(
   try {
     if (!lock.tryAcquire()) return "busy"
     folder.writeProgress({})
-    const show = (step: LoginStep): void => {
+    const show: Progress = (step, session) => {
       const task = loginStepInstruction(step)
       const page = step.type === "page" ? step.url : undefined
       if (task !== null) folder.writeProgress({ task, page })
-      progress(step)
+      progress(step, session)
     }
     const result = await makeLogin(folder, options, show, signal)
     folder.writeProgress(result === "done" ? { end: "done" } : { end: "failed", reason: NEEDLESS })
@@ -59,7 +62,7 @@ export async function logIn(
     await endUnusedLogins(folder, signal)
     return result
   } catch (error) {
-    folder.writeProgress(endAfterError(error, folder.progress()))
+    folder.writeProgress(endAfterError(error, folder.progress(), options))
     throw error
   } finally {
     lock.close()
@@ -76,19 +79,13 @@ export async function logIn(
 export async function logInStandby(
   profile: string,
   options: RemoteLoginOptions,
-  progress: (step: LoginStep) => void,
+  progress: Progress,
   signal: AbortSignal,
 ): Promise<ClusterStatus> {
   const { openBrowser, parameters, way } = options
-  const asked = {
-    standby: true,
-    way,
-    openBrowser,
-    parameters,
-    progress,
-    signal,
-  }
   const session = await openSession({ profile })
+  const show = (step: LoginStep): void => progress(step, session)
+  const asked = { standby: true, way, openBrowser, parameters, progress: show, signal }
   try {
     await atFreePort(redirectUris(options), (one) => session.login(one), asked)
     return session.status()
@@ -112,6 +109,7 @@ export function loginStepInstruction(step: LoginStep): string | null {
 function endAfterError(
   error: unknown,
   before: LoginProgress | null,
+  { remedyFor }: RemoteLoginOptions,
 ): Pick<LoginProgress, "end" | "reason"> {
   if (!isQuorateError(error))
     return { end: "failed", reason: `internal error (${(error as Error).name})` }
@@ -119,16 +117,19 @@ function endAfterError(
   // The user can only have declined if there was something to do. If there was nothing to do yet,
   // the server was too slow.
   const isDeclined = before?.task != null && (code === "DECLINED" || code === "TIMEOUT")
-  return { end: isDeclined ? "declined" : "failed", reason: message }
+  const remedy = remedyFor?.(error) ?? null
+  const reason = remedy === null ? message : `${message}. ${remedy}`
+  return { end: isDeclined ? "declined" : "failed", reason }
 }
 
 async function makeLogin(
   folder: LoginFolder,
   options: RemoteLoginOptions,
-  progress: (step: LoginStep) => void,
+  progress: Progress,
   signal: AbortSignal,
 ): Promise<LoginResult> {
-  if (await hasWorkingLogin(folder, options, signal)) return "done"
+  if (options.isRequested !== true && (await hasWorkingLogin(folder, options, signal)))
+    return "done"
   const found = await findLogin(new URL(options.url), options, signal)
   if (found === null) return "needless"
   // This machine may share the login of another one since a `mcp join` that was killed. The user
@@ -156,7 +157,7 @@ async function makeLogin(
  */
 async function hasWorkingLogin(
   folder: LoginFolder,
-  { isClientRefused = false, isRequested = false, rejected, scope }: RemoteLoginOptions,
+  { isClientRefused = false, rejected, scope }: RemoteLoginOptions,
   signal: AbortSignal,
 ): Promise<boolean> {
   const known = folder.record()
@@ -165,19 +166,15 @@ async function hasWorkingLogin(
   const short = await readAccessOnlyLogin(folder, known.profile, rejected)
   if (short !== null) return short.isUsable
   const session = await openSession({ profile: folder.profile(known.profile) })
-  const isAdvised = ({ actions }: StageDescription): boolean =>
-    isRequested && actions.some(({ type }) => type === "login")
   try {
     // An access token can outlive the secret of its client, but can't be refreshed then.
     const hasClientExpired = (known.clientEndsAt ?? Infinity) <= Date.now()
     const mode = isClientRefused || hasClientExpired ? "force" : undefined
     await session.getToken({ mode, rejected, signal, timeoutMs: GET_TOKEN_MS })
-    // The last access token of a login that has ended may still be valid.
-    return !isAdvised(describeStage(session.status()))
+    return true
   } catch (error) {
     if (!isQuorateError(error)) throw error
     if (error.code === "LOGIN_REQUIRED" || isClientUnknown(error)) return false
-    if ([describeError(error), describeStage(session.status())].some(isAdvised)) return false
     throw error
   } finally {
     await session.close()
@@ -202,7 +199,7 @@ function scopesFor(
 async function logInAs(
   { clientAuthentication, clientId, clientSecret, endsAtMs, profile }: ChosenClient,
   { found, folder, options, scopes, signal }: LoginNeeds,
-  progress: (step: LoginStep) => void,
+  progress: Progress,
 ): Promise<void> {
   const { account = null, key, openBrowser, parameters, url, way } = options
   const { api, endpoints, issuer, server } = found
@@ -215,7 +212,8 @@ async function logInAs(
     profile: folder.profile(profile),
     provider: isComplete ? undefined : provider,
   })
-  const { resource = api.resource } = options
+  // The browser may still be logged in with the account that the user wants to leave.
+  const wantsChoice = account !== null || (options.isRequested === true && folder.record() !== null)
   let isShort = false
   // Called if the server gives an access token without a refresh token. The token is kept beside
   // the profile, and `login` still throws.
@@ -231,10 +229,10 @@ async function logInAs(
       way,
       openBrowser,
       dpop: api.isBound,
-      resource: resource ?? undefined,
+      resource: resourceFor(found, options) ?? undefined,
       scope: scopes.join(" ") || undefined,
-      parameters: { ...(account !== null && accountPrompt(server, scopes)), ...parameters },
-      progress,
+      parameters: { ...(wantsChoice && accountPrompt(server, scopes)), ...parameters },
+      progress: (step) => progress(step, session),
       signal,
     })
   } catch (error) {
@@ -272,11 +270,13 @@ function accountPrompt(
   server: FoundLogin["server"],
   scopes: readonly string[],
 ): Readonly<Record<string, string>> {
-  const supported = server["prompt_values_supported"]
-  const values = Array.isArray(supported) ? supported : []
-  const isOpenid = server.scopes_supported?.includes("openid") === true
-  const first = values.includes("select_account") ? "select_account" : isOpenid ? "login" : null
-  if (first === null) return {}
+  const known = findServer(server.issuer)?.accountPrompt
+  if (known !== undefined) return { prompt: known }
+  const listed = server["prompt_values_supported"]
+  const usual = server.scopes_supported?.includes("openid") === true ? ["login"] : []
+  const supported = Array.isArray(listed) ? listed : usual
+  const first = ["select_account", "login"].find((value) => supported.includes(value))
+  if (first === undefined) return {}
   return { prompt: scopes.includes("offline_access") ? `${first} consent` : first }
 }
 

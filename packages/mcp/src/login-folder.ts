@@ -87,6 +87,11 @@ export class LoginFolder {
     return this.read("server.json") as RemoteRecord | null
   }
 
+  /** Returns a text that changes with each login and each join. */
+  recordVersion(): string {
+    return fileVersion(this.recordFile)
+  }
+
   writeRecord(record: RemoteRecord): void {
     this.write("server.json", record)
   }

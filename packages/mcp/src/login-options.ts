@@ -1,5 +1,6 @@
 /** What a login to a remote server is told. */
 
+import type { QuorateError } from "#base/errors"
 import type { KeyLocation } from "#base/key-location"
 import type { LoginOptions } from "#api/types"
 import type { ServerHints } from "./find-login.ts"
@@ -19,8 +20,10 @@ export interface RemoteLoginOptions extends RedirectChoice, ServerHints, LoginRe
   /** Where the key of a new profile is kept, as in `SessionOptions.key`. */
   readonly key?: KeyLocation | undefined
   /**
-   * True if the user has asked for this login. It is then made whenever the status advises one.
-   * A bridge must open no page while the server may just be down.
+   * True if the user has asked for this login, which then replaces one that works. A bridge opens
+   * no page while it has a login.
    */
   readonly isRequested?: boolean | undefined
+  /** Returns what the programs that wait for this login should advise after it has failed. */
+  readonly remedyFor?: ((error: QuorateError) => string | null) | undefined
 }

@@ -5,6 +5,8 @@
  */
 
 import { isRegistered, registerClient } from "./registration.ts"
+import { wasAdmitted } from "#plugin/inspect"
+import { openProfileDirectory } from "#profile"
 import { canShowBrowser } from "#system/browser"
 import { hostName } from "#system/names"
 import type { FoundLogin } from "./find-login.ts"
@@ -13,6 +15,7 @@ import type { LoginFolder } from "./login-folder.ts"
 import { LOGIN_TIMEOUT_MS } from "#internal/session/features/login/time-limit"
 import { redirectUris } from "./redirect-ports.ts"
 import type { OwnClient } from "./remote-name.ts"
+import { resourceFor } from "./resource.ts"
 
 /** The client for a login, and the profile that has it. */
 export interface ChosenClient extends OwnClient {
@@ -38,7 +41,10 @@ export function earlierClient({ found, options, folder, scopes }: LoginNeeds): C
   const client = { ...own, clientId, profile, endsAtMs }
   if (own !== undefined) return client
   // A server may grant a client only the scopes that it was registered with.
-  const isEnough = scopes.every((scope) => known.scopes.includes(scope))
+  // A machine that has joined doesn't know those, and would stop sharing with another client.
+  const isEnough =
+    scopes.every((scope) => known.scopes.includes(scope)) ||
+    (options.isRequested === true && wasAdmitted(openProfileDirectory(folder.profile(profile))))
   return isEnough && (endsAtMs === null || endsAtMs > Date.now() + LOGIN_TIMEOUT_MS) ? client : null
 }
 
@@ -53,7 +59,8 @@ export async function reuseOrReplaceClient(
   needs: LoginNeeds,
 ): Promise<ChosenClient> {
   const { found, options, scopes, signal } = needs
-  const { client: own, metadataUrl, parameters, resource = found.api.resource } = options
+  const { client: own, metadataUrl, parameters } = options
+  const resource = resourceFor(found, options)
   if (own !== undefined || before.clientId === metadataUrl) return before
   const [redirectUri = ""] = redirectUris(options)
   const isAccepted = ({ clientId }: ChosenClient): Promise<boolean> => {
@@ -80,11 +87,14 @@ export async function newClient(needs: LoginNeeds): Promise<ChosenClient> {
   if (metadataUrl !== undefined && found.server["client_id_metadata_document_supported"] === true) {
     return { clientId: metadataUrl, profile, endsAtMs: null }
   }
+  const hasDeviceFlow = found.server.device_authorization_endpoint !== undefined
+  const [ownRedirectUri = ""] = redirectUris({ ...options, client: { clientId: "" } })
   const registration = {
     name: `quorate (${hostName()})`,
     redirectUris: redirectUris(options),
     scope: scopes.length === 0 ? null : scopes.join(" "),
-    isDevice: options.way === "device" || !canShowBrowser(),
+    isDevice: hasDeviceFlow && (options.way === "device" || !canShowBrowser()),
+    ownRedirectUri,
     metadata,
   }
   return { ...(await registerClient(found.server, registration, signal)), profile }

@@ -13,20 +13,20 @@ import {
   processDynamicClientRegistrationResponse,
 } from "oauth4webapi"
 
-import { isQuorateError, refusedError } from "#base/errors"
+import { isQuorateError, QuorateError } from "#base/errors"
+import { asObjectOrEmpty, parseJson } from "#oauth/json"
 import { isLoopback } from "#oauth/loopback"
 import type { ClientAuthentication } from "#oauth/types"
 import { type FailingStep, runStep } from "#internal/io/oauth/login/errors"
 import { sendSmallRequest } from "#http/small-request"
 import { isEndpointAllowedForIssuer } from "#http/target"
 
-const OWN_CLIENT_HINT =
-  "Register a client with the provider, and pass its client ID with `clientId`."
-
 interface Registration {
   /** The client's name on the server's login page. */
   readonly name: string
   readonly redirectUris: readonly string[]
+  /** The redirect URI that a client would have if the user registered it. */
+  readonly ownRedirectUri: string
   readonly scope: string | null
   /** True if the user will log in with a code on another device (RFC 8628). */
   readonly isDevice: boolean
@@ -52,13 +52,17 @@ const DEVICE = "urn:ietf:params:oauth:grant-type:device_code"
 /** @throws QuorateError `LOGIN_FAILED`. */
 export async function registerClient(
   server: AuthorizationServer,
-  { isDevice, metadata, name, redirectUris, scope }: Registration,
+  { isDevice, metadata, name, ownRedirectUri, redirectUris, scope }: Registration,
   signal: AbortSignal,
 ): Promise<RegisteredClient> {
   const { registration_endpoint: endpoint } = server
+  const advice = {
+    hint: `Register a client with the provider, with the redirect URI ${ownRedirectUri}. Then pass its client ID with \`clientId\`.`,
+    problem: "needs_own_client",
+  }
   if (endpoint === undefined || !isEndpointAllowedForIssuer(server.issuer, endpoint)) {
     const message = "the server doesn't allow clients to register themselves"
-    throw refusedError("LOGIN_FAILED", message, OWN_CLIENT_HINT)
+    throw new QuorateError("LOGIN_FAILED", "refused", message, advice)
   }
   const { token_endpoint_auth_methods_supported: knownMethods = METHODS } = server
   const method = METHODS.find((option) => knownMethods.includes(option)) ?? "none"
@@ -79,7 +83,7 @@ export async function registerClient(
     endpoint,
     // The user's own metadata may contain a software statement, which is an assertion.
     hasSecrets: Object.keys(metadata ?? {}).length > 0,
-    refusal: () => ({ hint: OWN_CLIENT_HINT }),
+    refusal: () => advice,
   }
   const register = (more: object): ReturnType<typeof processDynamicClientRegistrationResponse> =>
     runStep(step, signal, async () => {
@@ -167,6 +171,6 @@ async function post(
 ): Promise<Response> {
   const answer = await sendSmallRequest(url, headers, signal, { json: body })
   if (answer.status !== 200 && answer.status !== 201) return answer
-  const client = (await answer.json()) as object
+  const client = asObjectOrEmpty(parseJson(await answer.text()))
   return Response.json({ client_secret_expires_at: 0, ...client }, { status: 201 })
 }

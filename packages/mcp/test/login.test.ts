@@ -459,7 +459,6 @@ test.for([
     const login = (more: Partial<RemoteLoginOptions>): Promise<unknown> =>
       logIn(folder, { ...options, ...more }, () => {}, AbortSignal.timeout(120_000))
     await login({ isRequested: true })
-    await login({ isRequested: true })
     const session = await open({ profile: folder.profile(folder.record()?.profile ?? "") })
     remote.as.knobs.turnAway = { ...refusal, remaining: 1_000, retryAfter: null }
     await session.login({ ...(await remote.as.mint()), expires_in })

@@ -284,7 +284,7 @@ describe.runIf(process.platform === "linux")("after a refused device flow", () =
     return desk
   }
 
-  test("`login` offers the browser over SSH, with the command that forwards its port", async () => {
+  test("`login` offers the browser over SSH, and asks for the address on which it ends", async () => {
     const desk = await refused()
 
     const ended = await desk.run(["login"], () => "")
@@ -292,7 +292,7 @@ describe.runIf(process.platform === "linux")("after a refused device flow", () =
     expect(desk.questions).toEqual([
       expect.stringMatching(/hint: The server says[^]*browser instead\?/),
     ])
-    expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining("ssh -N -L") })
+    expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining("paste it here") })
   })
 
   test("a second failure names both flows, and nothing is offered again", async () => {

@@ -44,6 +44,8 @@ export function browser(): (url: string, fields?: Record<string, string>) => Pro
 
 const PAGE = /(?:log in (?:there )?at (\S+)|open (\S+) on any device and enter the code (\S+))\n/g
 
+const PASTE = /address bar.*: $/
+
 export class Computer {
   readonly folder: string = directory()
   readonly profile: string = join(this.folder, "p")
@@ -81,7 +83,9 @@ export class Computer {
   ): Promise<CommandResult> {
     const isNew = ["init", "up"].includes(words[0] ?? "") && !existsSync(this.profile)
     let read = 0
-    const answering = (): string => {
+    const answering = (): string | Promise<string> => {
+      // This browser reaches the listener, so its user pastes nothing.
+      if (PASTE.test(running.stderr())) return new Promise(() => {})
       this.questions.push(running.stderr().slice(read))
       read = running.stderr().length
       return answer?.(running.stderr().split("\n").at(-1) ?? "") ?? ""

@@ -56,6 +56,10 @@ export interface KnownServer {
   readonly publicScopeParameter?: string
   /** Parameters for the login page. */
   readonly parameters?: Readonly<Record<string, string>>
+  /** The `prompt` that lets the user choose an account, if the metadata doesn't name it. */
+  readonly accountPrompt?: string
+  /** Matches the authorization endpoints that reject `resource`, because the scope names the API. */
+  readonly rejectsResourceAt?: RegExp
   /** Set if the server rejects a refresh that doesn't repeat the login's scope. */
   readonly repeatsScope?: true
   /** The kind of client that `quorate up` describes comes first. */

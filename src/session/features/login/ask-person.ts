@@ -23,7 +23,7 @@ export function chooseLoginFlow(server: LoginServer, options: LoginOptions): "br
   if (server.server.device_authorization_endpoint !== undefined) throw noBrowser(NO_DISPLAY)
   const message = `${NO_DISPLAY}, and the server offers no device login`
   throw new QuorateError("NO_BROWSER", "usage", message, {
-    hint: 'open the page yourself with `way: "browser"`, or log in on another machine, then call `login(tokens)` here',
+    hint: 'With `way: "browser"`, the user can open the page on any computer. Pass the address on which that browser ends to `takeRedirect()`. Or log in on another machine, then call `login(tokens)` here',
     problem: "no_login_page",
   })
 }

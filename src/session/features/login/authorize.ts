@@ -44,6 +44,7 @@ import {
   type RedirectInbox,
 } from "./redirect-inbox.ts"
 import { runInteractiveLogin, customResultPageRenderer, chooseLoginFlow } from "./ask-person.ts"
+import { parsePastedAddress } from "./remote-browser.ts"
 import { LOGIN_TIMEOUT_MS } from "./time-limit.ts"
 import type { KeepAccessToken } from "../../contracts/handover-types.ts"
 import type { RequestedAccess } from "./given-tokens.ts"
@@ -107,9 +108,11 @@ export async function authorize(
     const plan = await makePlan(ended)
     const server = withRefreshParameters(plan.server, plan.asks.terms)
     if (chooseLoginFlow(server, options) === "browser") {
+      const { inbox } = dependencies
+      const page = customResultPageRenderer(options)
       redirect = isLoopback
-        ? await loopbackRedirect({ uri: redirectUri, page: customResultPageRenderer(options) })
-        : dependencies.inbox.redirect(redirectUri)
+        ? inbox.beside(await loopbackRedirect({ uri: redirectUri, page }), parsePastedAddress)
+        : inbox.redirect(redirectUri)
     }
     asked = server
     return await new LoginAttempt(dependencies, ended, redirect, plan).run(server, options)

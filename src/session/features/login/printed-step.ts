@@ -2,7 +2,7 @@
 
 import { loginPageErrorHint } from "../../../io/oauth/login/hints.ts"
 import type { LoginStep } from "../../contracts/types.ts"
-import { forwardingAdvice } from "./port-forwarding.ts"
+import { forwardingAdvice } from "./remote-browser.ts"
 import { DEFAULT_REDIRECT_URI } from "./redirect-inbox.ts"
 
 /** If an object has a method of this name, Node prints what the method returns. */

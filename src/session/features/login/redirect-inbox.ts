@@ -1,29 +1,30 @@
 /**
- * Receives authorization responses that arrive as URLs with the application's own scheme. The
- * system opens the application with such a URL, and the application passes it on.
+ * Receives authorization responses that the application passes on: URLs with its own scheme, with
+ * which the system has opened it, and addresses that a user has pasted.
  */
 
 import { isSameRedirectUri, type Redirect } from "../../../core/ports/redirect.ts"
 import { type QuorateError, usageError } from "../../../core/base/errors.ts"
 import { isLoopback } from "../../../core/oauth/loopback.ts"
 
-/** The logins of one session that wait for a URL with the application's own scheme. */
+type AddressParser = (text: string, expected: URL) => URL | null
+
+/** The logins of one session that wait for a redirect. */
 export class RedirectInbox {
-  readonly #waiting = new Set<(url: URL) => boolean>()
+  readonly #waiting = new Set<(text: string) => boolean>()
 
   /** Returns true if the text is the response to a login that waits here. Any text may be given. */
   take(text: string): boolean {
-    const url = URL.parse(text)
-    return url !== null && [...this.#waiting].some((takes) => takes(url))
+    return [...this.#waiting].some((takes) => takes(String(text)))
   }
 
   /**
    * @param uri as it is registered with the server. The response must have the same scheme, host
    *   and path.
    */
-  redirect(uri: string): Redirect {
+  redirect(uri: string, parse: AddressParser = (text) => URL.parse(text)): Redirect {
     const expected = new URL(uri)
-    let takes: ((url: URL) => boolean) | undefined
+    let takes: ((text: string) => boolean) | undefined
     const close = (): void => {
       if (takes !== undefined) this.#waiting.delete(takes)
     }
@@ -31,10 +32,10 @@ export class RedirectInbox {
       uri,
       answer: (state) =>
         new Promise((resolve) => {
-          takes = (url) => {
-            const isOurs =
-              isSameRedirectUri(url, expected) && url.searchParams.get("state") === state
-            if (!isOurs) return false
+          takes = (text) => {
+            const url = parse(text, expected)
+            if (url?.searchParams.get("state") !== state || !isSameRedirectUri(url, expected))
+              return false
             close()
             resolve(url)
             return true
@@ -44,6 +45,24 @@ export class RedirectInbox {
       // There is no page to show at the end, because the application has its own window.
       end: () => Promise.resolve(),
       close,
+    }
+  }
+
+  /** Lets the application pass on a listener's response too. Whichever comes first counts. */
+  beside(listener: Redirect, parse: AddressParser): Redirect {
+    const passed = this.redirect(listener.uri, parse)
+    return {
+      uri: listener.uri,
+      answer: (state) =>
+        Promise.race([listener.answer(state), passed.answer(state)]).finally(() => passed.close()),
+      end(how) {
+        passed.close()
+        return listener.end(how)
+      },
+      close() {
+        passed.close()
+        listener.close()
+      },
     }
   }
 }

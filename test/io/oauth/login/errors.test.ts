@@ -96,7 +96,7 @@ test("the server's description isn't shown if the endpoint has a query, which ma
       await failure(
         registerClient(
           having("registration_endpoint", `/register${query}`).server,
-          { name: "app", redirectUris: [], scope: null, isDevice: false },
+          { name: "app", redirectUris: [], ownRedirectUri: "", scope: null, isDevice: false },
           server.request.signal,
         ),
       ),

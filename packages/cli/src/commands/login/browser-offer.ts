@@ -5,17 +5,11 @@
 
 import { isQuorateError, type QuorateError, withErrorMessage } from "#base/errors"
 import { DEVICE_FLOW_REFUSED } from "#internal/io/oauth/login/steps"
-import { isBrowserRemote } from "#internal/session/features/login/port-forwarding"
 import type { Context } from "../../context.ts"
 import { canAsk, confirmed } from "../../terminal/confirm.ts"
 
 export function isDeviceFlowRefusal(error: unknown): error is QuorateError {
   return isQuorateError(error) && error.problem === DEVICE_FLOW_REFUSED
-}
-
-/** Without SSH, no browser could reach this machine's redirect URI. */
-export function mayOfferBrowser({ output }: Context): boolean {
-  return canAsk(output) && isBrowserRemote()
 }
 
 /**
@@ -30,8 +24,7 @@ export async function withBrowserOffer<T>(
   try {
     return await logIn(chosen)
   } catch (error) {
-    if (chosen !== undefined || !isDeviceFlowRefusal(error) || !mayOfferBrowser(context))
-      throw error
+    if (chosen !== undefined || !isDeviceFlowRefusal(error) || !canAsk(context.output)) throw error
     context.output.fail(error)
     if (!(await confirmed("Log in with a browser instead?", context.signal, process, true)))
       throw gaveUp(error)

@@ -16,6 +16,7 @@ import {
   parseMcpArguments,
 } from "../../mcp-arguments.ts"
 import { spawnDetached, tokenFromProcess } from "../../own-process.ts"
+import { remedyFor } from "./remedies.ts"
 
 export async function bridgeTo(
   { output, signal }: Context,
@@ -79,9 +80,15 @@ export function loginAt(
   })
 }
 
-/** `quorate login` would address another login, so the hint names this server's command. */
+/** `quorate login` would address another login, so the hint names this server's command and options. */
 function withLoginCommand(error: unknown, command: string, urlPlace: string): unknown {
   if (!isQuorateError(error)) return error
-  const hint = error.hint?.replaceAll("quorate login", () => command)
+  const remedy = remedyFor(error)
+  const usual = error.hint
+    ?.split(/(?<=\.) /)
+    .filter((sentence) => !sentence.includes("--refresh-parameter"))
+    .join(" ")
+    .replaceAll("quorate login", () => command)
+  const hint = remedy === null ? usual : `${remedy}. To log in again, run: ${command}`
   return withErrorMessage(error, error.message, hint && withUrlAdvice(hint, urlPlace))
 }

@@ -18,7 +18,9 @@ export function addMcpCommand(program: Command, contextOf: () => Context): void 
     const { account, profile } = program.opts<Readonly<Record<string, string | undefined>>>()
     program.setOptionValue("account", undefined).setOptionValue("profile", profile ?? ".")
     try {
-      return contextOf()
+      const own = contextOf()
+      if (profile !== undefined && mcp.opts()["silent"] !== true) own.output.note(NO_PROFILE)
+      return own
     } finally {
       program.setOptionValue("account", account).setOptionValue("profile", profile)
     }
@@ -36,6 +38,11 @@ export function addMcpCommand(program: Command, contextOf: () => Context): void 
       "listen address for --http: PORT, HOST:PORT or unix:PATH (default: 127.0.0.1:7868)",
       collectRepeatedOption,
     )
+  // Its own commands copy this when they are added.
+  mcp.configureHelp({
+    ...mcp.configureHelp(),
+    visibleGlobalOptions: () => program.createHelp().visibleOptions(program).filter(isForMcp),
+  })
   takeRemoteOptions(mcp)
   mcp.addHelpText("after", EXAMPLE)
   mcp.action(async (url: string | undefined, port: string | undefined, _: object, own: Command) => {
@@ -54,6 +61,10 @@ export function addMcpCommand(program: Command, contextOf: () => Context): void 
   })
   addLogins(mcp, context)
 }
+
+const NO_PROFILE = "--profile has no effect: each MCP server's login has a directory of its own"
+
+const isForMcp = ({ long }: Option): boolean => long !== "--profile" && long !== "--help"
 
 function addLogins(mcp: Command, context: () => Context): void {
   // The code of these commands is a function with the same name.
@@ -75,7 +86,7 @@ function addLogins(mcp: Command, context: () => Context): void {
   takeRemoteOptions(
     addFor(
       "login",
-      "Log in before the first client starts.",
+      "Log in to a server, or replace its login.",
       () => import("./mcp-login.ts"),
       url,
     ).option(
@@ -146,7 +157,7 @@ const OPTIONS: readonly Option[] = [
     "--resource <uri>",
     "the resource to request tokens for, if not the server's own name",
   ),
-  new Option("--disable-resource-parameter", "send no resource (needed for Entra ID)"),
+  new Option("--disable-resource-parameter", "send no resource, for a server that rejects it"),
   several("--authorize-param <name=value>", "an extra parameter for the authorization request"),
   new Option("--static-oauth-client-info <json>", "a registered client: JSON or @FILE"),
   new Option(

@@ -10,12 +10,7 @@ import { reasonOf } from "#api/describe"
 import { withConnectionHint } from "#http/proxy"
 import type { Context } from "../../context.ts"
 import { answeredOrNull, askSecret, canAsk } from "../../terminal/confirm.ts"
-import {
-  afterRefusal,
-  gaveUp,
-  isDeviceFlowRefusal,
-  mayOfferBrowser,
-} from "../login/browser-offer.ts"
+import { afterRefusal, gaveUp, isDeviceFlowRefusal } from "../login/browser-offer.ts"
 import { hintWordsOf, withHintWords } from "../login/hint-words.ts"
 import type { InitOptions } from "../login/init.ts"
 import { type LoggedIn, logInHere, logInOrOfferBrowser } from "../login/login.ts"
@@ -111,7 +106,7 @@ async function askAfterFailure(
     const clientSecret = needsSecret ? await askForSecret(context, false) : undefined
     return { change: { issuer: address, clientSecret } }
   }
-  const offersBrowser = isDeviceFlowRefusal(failure) && mayOfferBrowser(context)
+  const offersBrowser = isDeviceFlowRefusal(failure)
   const typed = await ask(
     offersBrowser
       ? `Press Enter to log in with a browser instead. Or, to correct the client ${quote(shownIfUrl(clientId))} or its secret, type the client ID:`
