@@ -43,6 +43,7 @@ export class StorageError extends Error {
   readonly detail: string | undefined
   /** The pause that the storage has asked for with `Retry-After`, in ms. */
   readonly retryAfterMs: number
+  readonly mayAwaitApproval: boolean = false
 
   /** @param detail what the storage reported. It must not contain a credential. */
   constructor(problem: StorageProblem, detail?: string, retryAfterMs: number = 0) {
@@ -50,6 +51,20 @@ export class StorageError extends Error {
     this.detail = detail
     this.problem = problem
     this.retryAfterMs = retryAfterMs
+  }
+
+  /** Hosts answer "not found" to credentials that have no access, so that is a denial too. */
+  get isDenial(): boolean {
+    return ["denied", "not_found", "depends_on_login"].includes(this.problem)
+  }
+}
+
+/** SSH has printed nothing in time. An agent may be waiting for the user's approval. */
+export class SshSilence extends StorageError {
+  override readonly mayAwaitApproval: boolean = true
+
+  constructor(detail: string) {
+    super("unreachable", detail)
   }
 }
 
