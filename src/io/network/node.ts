@@ -7,7 +7,7 @@
 import { noise } from "@libp2p/noise"
 import { yamux } from "@libp2p/yamux"
 import { privateKeyFromRaw, publicKeyFromRaw } from "@libp2p/crypto/keys"
-import type { Connection, Libp2p, MessageStream, PrivateKey } from "@libp2p/interface"
+import type { Connection, Libp2p, PrivateKey } from "@libp2p/interface"
 import { peerIdFromPublicKey } from "@libp2p/peer-id"
 import { tcp } from "@libp2p/tcp"
 import { createLibp2p } from "libp2p"
@@ -88,7 +88,7 @@ export async function startNode(options: NodeOptions): Promise<Node> {
     transports: [
       tcp({ inboundSocketInactivityTimeout: NEVER_MS, outboundSocketInactivityTimeout: NEVER_MS }),
     ],
-    connectionEncrypters: [withJoinedWrites(noise({ crypto: noiseCrypto() }))],
+    connectionEncrypters: [noise({ crypto: noiseCrypto() })],
     streamMuxers: [
       yamux({
         // Not needed, because Raft's own messages and `Link.probe` show whether a peer is alive.
@@ -160,30 +160,4 @@ function limitConnections(node: Libp2p, connection: Connection): void {
       connection.abort(new Error("came for nothing"))
     }
   })
-}
-
-/**
- * Joins small writes into one. Noise writes the length (two bytes) and the ciphertext separately
- * (@libp2p/noise 17.0.3), and TCP sends each write as a packet. That would cost two system calls,
- * and wake the peer twice for every message.
- */
-function withJoinedWrites(encrypter: EncrypterFactory): EncrypterFactory {
-  return (components) => {
-    const inner = encrypter(components)
-    return {
-      protocol: inner.protocol,
-      secureInbound: (connection, options) =>
-        inner.secureInbound(sendingInOnePiece(connection), options),
-      secureOutbound: (connection, options) =>
-        inner.secureOutbound(sendingInOnePiece(connection), options),
-    }
-  }
-}
-
-type EncrypterFactory = ReturnType<typeof noise>
-
-function sendingInOnePiece<T extends MessageStream>(connection: T): T {
-  const send = connection.send.bind(connection)
-  connection.send = (data) => send(data.subarray())
-  return connection
 }
