@@ -1,10 +1,7 @@
-/** Invariant 13: when a cluster hardens itself, and when it must not. */
+/** Invariant 13: when a cluster hardens itself. */
 
 import type { AppEntry } from "../../../src/core/raft/types.ts"
-import {
-  isStorageWitness,
-  publicKeyFromMemberId,
-} from "../../../src/core/refresh/state/member-id.ts"
+import { isStorageWitness } from "../../../src/core/refresh/state/member-id.ts"
 import type { LogEntry } from "../../../src/core/refresh/types.ts"
 import { decodeSigned } from "../../../src/io/wire/signed.ts"
 import { TODAY } from "../world/member-release.ts"
@@ -12,14 +9,12 @@ import type { SimulatedMember } from "../world/watch.ts"
 import type { World } from "../world/world.ts"
 import type { Checking } from "./checking.ts"
 import { nameOf } from "./invariants.ts"
-import { persistedOf } from "./log-reader.ts"
 
 /** A cluster without faults has hardened itself after this time, in ms. */
 const HARDENED_MS = 5_000
 
 export class HardeningChecker {
   readonly #checking: Checking
-  #isAbsentFounderRemoved = false
 
   constructor(checking: Checking) {
     this.#checking = checking
@@ -27,14 +22,7 @@ export class HardeningChecker {
 
   wrote(member: SimulatedMember, entry: AppEntry, read: LogEntry): void {
     const { complain, log, world } = this.#checking
-    const { absentFounder = null, programs } = world()
-    const removes = (one: LogEntry | null): boolean =>
-      one?.type === "remove" && publicKeyFromMemberId(one.member) === absentFounder
-    // A write that has failed isn't reported, but may be on the disk.
-    const written = read.type === "level" ? persistedOf(member).entries : [entry]
-    this.#isAbsentFounderRemoved ||= written.some((one) => removes(log.entry(one)))
-    if (read.type === "level" && absentFounder !== null && !this.#isAbsentFounderRemoved)
-      complain(`${nameOf(member)} hardens the cluster, although a member was never met`, 13)
+    const { programs } = world()
     // Released programs admit at level 1.
     if (read.type !== "admit" || programs.some((one) => one !== TODAY)) return
     if (isStorageWitness(read.member.id) || log.namesOthers(member)) return

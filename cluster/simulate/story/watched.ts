@@ -5,4 +5,4 @@ export type Watched = Pick<
   World,
   "coming" | "members" | "network" | "programs" | "replicas" | "scheduler" | "server"
 > &
-  Partial<Pick<World, "absentFounder" | "storage">>
+  Partial<Pick<World, "storage">>

@@ -16,6 +16,7 @@ import {
   type RefreshPolicyOptions,
 } from "../../../src/core/refresh/planner/refresh-policy.ts"
 import type { LastResort } from "../../../src/core/refresh/planner/resend-rules.ts"
+import { publicKeyFromMemberId } from "../../../src/core/refresh/state/member-id.ts"
 import type { MemberId } from "../../../src/core/refresh/types.ts"
 import type { Crypto, Identity } from "../../../src/core/ports/crypto.ts"
 import { KEY_BYTES } from "../../../src/io/crypto/aead.ts"
@@ -41,8 +42,8 @@ export interface WorldOptions extends RefreshPolicyOptions {
   /** @defaultValue 0 */
   readonly learners?: number | undefined
   /**
-   * True adds a founding witness that never runs. No member meets it, so the cluster isn't hardened
-   * until it is removed. It is not in `members`.
+   * True adds a founding witness that never runs. The cluster doesn't harden itself until it is
+   * removed, as under older releases. It is not in `members`.
    * @defaultValue false
    */
   readonly hasAbsentFounder?: boolean | undefined
@@ -236,7 +237,11 @@ class Simulation implements World, ProfileWorld {
       refreshPolicy: at < 0 ? { ...policy, lastResort: "ask" } : policy,
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
       standbyHooks: () => this.#options.standbyHooks?.(profile),
-      extend: (options) => this.storage?.extend(profile, options) ?? options,
+      extend: (options) => ({
+        ...(this.storage?.extend(profile, options) ?? options),
+        delaysHardening: (members) =>
+          members.some(({ id }) => publicKeyFromMemberId(id) === this.absentFounder),
+      }),
     })
     return profile
   }

@@ -70,7 +70,6 @@ test.each<[string, string, number, number]>([
   ["that another member signed", "level.2.x", 2, 1],
 ])("a log level entry %s is ignored", async (_, id, level, signer) => {
   const cluster = await Scenario.loggedIn({ hasAbsentFounder: true })
-  cluster.waive(13, "the test forges the entry")
 
   await commit(cluster, 2, id, levelEntry(cluster, 2, level, signer))
   cluster.demand(0, true)

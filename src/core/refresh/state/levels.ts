@@ -1,7 +1,7 @@
 /**
  * The levels of the log. Every member must read the same entries and get the same state from them,
  * even while the members run different releases. So an entry that older releases can't read is only
- * written at a higher level. The log is raised to that level once all members can read it.
+ * written at a higher level. A program that finds a level above its own stops.
  *
  * - 1: the level at which every log begins.
  * - 2: each line of the audit log also covers the members, their keys and the server, so that the

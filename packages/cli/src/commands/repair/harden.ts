@@ -1,4 +1,4 @@
-/** `harden`: hardens the cluster now, or names the devices that it waits for. */
+/** `harden`: hardens the cluster now. */
 
 import type { Context } from "../../context.ts"
 import { FIND_DEVICES_MS, waitForClusterState, withSession } from "../../with-session.ts"
@@ -17,6 +17,6 @@ export function harden(context: Context, { preview = false }: HardenOptions): Pr
   })
 }
 
-const POSSIBLE = "It is possible: this device has met every other one."
+const POSSIBLE = "This device can harden the cluster."
 const DONE = "The devices that refresh vouch for all devices and their keys from now on."
 const DONE_BEFORE = "Already hardened: the devices vouch for each other."
