@@ -29,7 +29,8 @@ export const EXCEPTIONS = {
   "own request without the lock": "2: the holder resends it as if it had held the lock",
   // A member can't know, or hasn't had the time to write.
   "lost response": "5: no member has a token that the server accepts",
-  stuck: "7: after ten minutes in doubt; with the default options only while a member is away",
+  stuck:
+    "7: after ten minutes in doubt; with the default options only while a member is away. Under `reject`, also after a rejection while every suspect is away",
   "ended login": "3: a logout or a new login comes before the pair can be committed",
   "uncommitted pair dropped": "4: the log prefers another pair to one made without a quorum",
   "restart without a quorum": "4: a pair that a peer passed on was only in memory",

@@ -271,7 +271,10 @@ async function holderDisappears(random: Random, observer: Observer): Promise<voi
   await endsWell(day, day.world.members)
 }
 
-/** A rejection is final only when every member that may have used the token says that it hasn't. */
+/**
+ * A rejection is final only when every member that may have used the token says that it hasn't. But
+ * the user is asked for a login without waiting for one that is away.
+ */
 async function rejectedWhileSuspectIsAway(random: Random, observer: Observer): Promise<void> {
   const day = drawScenario(random, { observer, policy: { type: "reject" }, lifetimeSeconds: 3_600 })
   await beginDay(day, 2)
@@ -285,6 +288,8 @@ async function rejectedWhileSuspectIsAway(random: Random, observer: Observer): P
   day.world.server.revoke(day.family)
   day.use(here)
   await useTokensFor(day, FOUND_MS)
+  if (day.world.server.counts.rejected > 0 && day.status(here).stage !== "relogin")
+    throw new Error(`a revoked grant leads to no login; ${day.summary()}`)
   away.start()
   await endsByAdvice(day, day.world.members)
 }

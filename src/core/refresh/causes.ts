@@ -16,6 +16,7 @@ export const OWN_CAUSES = {
   never_logged_in: ["never_logged_in", "not_initialized"],
   logged_out: ["logged_out"],
   stuck: ["stuck"],
+  may_be_revoked: ["may_be_revoked"],
   login_awaited: ["login_awaited"],
   provider_replaced: ["provider_replaced"],
   app_outdated: ["app_outdated"],

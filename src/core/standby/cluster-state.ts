@@ -66,6 +66,8 @@ function sharedStateOf({ cause, members, quorum, stage, suspects }: MemberReport
   if (!quorum) return "no-quorum"
   // No member that returns can bring that login back.
   if (cause === "logged_out") return "ended"
+  // One may, but the user is asked for a login, which a standby login must not hide.
+  if (cause === "may_be_revoked") return "ended"
   const isAway = members.some((one) => !one.self && !one.connected && suspects.includes(one.id))
   // A member that was removed is no suspect, but its pair may still be awaited.
   if (isAway || cause === "holder_away") return "awaits-member"

@@ -19,6 +19,7 @@ const STORAGE: AdviceMember = {
 /** With these causes, a device that can't be reached may have the newer tokens. */
 const ON_ABSENT_DEVICE: ReadonlySet<string | null> = new Set([
   "holder_away",
+  "may_be_revoked",
   "spent_elsewhere",
   "stuck",
 ])

@@ -65,6 +65,7 @@ const TRAITS: Readonly<Partial<Record<Reason, readonly Trait[]>>> = {
   login_ended: ["needs-login"],
   provider_replaced: ["needs-login"],
   stuck: ["awaits-holder"],
+  may_be_revoked: ["awaits-holder", "needs-login"],
   wrong_identity: ["login-may-help"],
   no_credentials: ["of-tool"],
   tool_away: ["of-tool"],

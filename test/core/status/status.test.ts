@@ -226,6 +226,18 @@ describe("the stage after the token has ended", () => {
     expect(stage(refused(state(LOGIN)), { wallMs: ENDS + 600_000 })).toBe("relogin stuck")
   })
 
+  test.each<[string, Partial<StageView>, string]>([
+    ["the suspect is away", {}, "relogin may_be_revoked"],
+    ["the suspect has yet to respond", { reachable: () => true }, "connecting spent_elsewhere"],
+    ["a peer has shown a newer pair", { hasShownPair: true }, "connecting spent_elsewhere"],
+    ["this member has a newer pair", { isCommitting: true }, "connecting spent_elsewhere"],
+    ["there is no quorum", { quorum: false }, "connecting spent_elsewhere"],
+  ])("a rejection under `reject`, while %s", (_, view, expected) => {
+    const rejected = refused(state(provider({ type: "reject" }), LOGIN))
+
+    expect(stage(rejected, { ...expired, ...nobody, ...view })).toBe(expected)
+  })
+
   test("an attempt is silent for fifteen seconds, counted from its start", () => {
     const open = state(LOGIN, lock())
     const late = { lockSinceMs: ENDS + 3_600_000 }

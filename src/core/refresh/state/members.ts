@@ -99,6 +99,11 @@ export function possibleTokenSenders(state: ClusterState): readonly MemberId[] {
   return state.lock === null ? [] : [state.lock.holder]
 }
 
+/** True if the server has rejected the token, and its policy alone makes other members suspects. */
+export function isRefusedUnderReject({ provider, refused }: ClusterState): boolean {
+  return refused !== null && provider?.settings.replayPolicy.type === "reject"
+}
+
 export function applyAdmit(
   state: ClusterState,
   entry: EntryOf<"admit">,

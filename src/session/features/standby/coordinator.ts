@@ -166,7 +166,8 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
 
   /** True if the log on the disk says so. The status does only once there is a quorum. */
   async wasSharedLoginRejected(): Promise<boolean> {
-    return (await this.#options.store.readSharedLogin())?.isRejected === true
+    const login = await this.#options.store.readSharedLogin()
+    return login?.isRejected === true || login?.mayBeRevoked === true
   }
 
   /** See `StandbyLogin.template`. */

@@ -4,7 +4,7 @@
  */
 
 import { lastEpochOf, loginVerdict } from "../../../core/refresh/logout-record.ts"
-import { isFullMember } from "../../../core/refresh/state/members.ts"
+import { isFullMember, isRefusedUnderReject } from "../../../core/refresh/state/members.ts"
 import type { MemberId } from "../../../core/refresh/types.ts"
 import type { Clock } from "../../../core/ports/clock.ts"
 import type { Crypto, Identity } from "../../../core/ports/crypto.ts"
@@ -77,6 +77,7 @@ export async function readSavedLogin(disk: MemberDisk): Promise<SavedLogin | nul
     target,
     targets,
     isRejected: dead !== null,
+    mayBeRevoked: isRefusedUnderReject(state),
     history: loginHistory(state),
   }
   return isServed ? login : { ...login, ...loggedOut }

@@ -80,6 +80,8 @@ export interface SavedLogin extends Pick<LoginTokens, "request" | "target" | "ta
   readonly provider: KnownProvider
   /** True if the server has rejected the refresh token permanently. */
   readonly isRejected: boolean
+  /** True if it has rejected it, but another member may have a newer one. */
+  readonly mayBeRevoked?: boolean | undefined
   /**
    * True if the device is logged out. This is then only the model for a login of its own: it has no
    * account, the epoch that follows the logout, and the last login's access if the log still has
