@@ -43,7 +43,8 @@ export interface LoginOptions extends TargetOptions {
   readonly way?: "browser" | "device" | undefined
   /**
    * The redirect URI. For 127.0.0.1 or localhost, quorate listens on the given port, or on any free
-   * port if there is none. For a custom scheme such as `com.example.app:/callback`, see
+   * port if there is none. For a custom scheme such as `com.example.app:/callback`, or a browser on
+   * another computer, see
    * {@link Session.takeRedirect}.
    *
    * @defaultValue `http://127.0.0.1/callback`

@@ -92,7 +92,7 @@ function addLogin(program: Command, context: () => Context): void {
   program
     .command("login")
     .description("Log in once for all your devices.")
-    .option("--browser", "use this machine's browser (authorization code with PKCE, RFC 8252)")
+    .option("--browser", "use a browser (authorization code with PKCE, RFC 8252)")
     .option("--device", "enter a code on any device (device authorization grant, RFC 8628)")
     .option("--redirect-uri <uri>", "redirect URI, if the server only accepts the registered one")
     .option("--resource <uri...>", RESOURCE_HELP)
@@ -129,7 +129,7 @@ const RESOURCE_HELP = "the API that the tokens are for, by its resource URI (RFC
 const TARGET_HELP =
   "an API for which you can get separate tokens later: its URI, audience=NAME or scope=SCOPES; repeatable"
 const LOGIN_EXAMPLE = `
-By default, the command opens the browser if there is a display. Otherwise it shows a device code, if the server supports that. Set BROWSER to
+By default, the command opens the browser if there is a display. Otherwise it shows a device code, or prints a URL for any browser and asks for the address on which that browser ends. Set BROWSER to
 choose a browser. Register http://127.0.0.1:8400/callback as the redirect URI, or pass your own with --redirect-uri. For providers that only accept
 localhost, register http://localhost:8400/callback. If port 8400 is in use, quorate picks a free port, which some servers reject.
 An imported response may contain an expiry time (expires_at, expiry, ...). Otherwise expires_in counts from its issue time, or from the file's.

@@ -51,14 +51,14 @@ export async function readPaste(
 }
 
 /** Returns null if the text looks like a redirect. Only the login knows whether it is its own. */
-export function problemOfPaste(text: string, { redirectUri, url }: PageStep): string | null {
+function problemOfPaste(text: string, { redirectUri, url }: PageStep): string | null {
   if (text.trim() === "") return "nothing was pasted. To cancel the login, press Ctrl-C"
   const [expected, page] = [new URL(redirectUri), new URL(url)]
   const pasted = parsePastedAddress(text, expected)
   if (pasted?.host === page.host && pasted.pathname === page.pathname)
     return "that is the login page. Log in there first, then copy the address on which the browser ends"
   if (pasted?.host !== expected.host || pasted.pathname !== expected.pathname)
-    return `quorate needs the whole address, which begins with ${redirectUri}. A code alone isn't enough`
+    return `that isn't the address, which begins with ${redirectUri}. A code alone isn't enough`
   const isResponse = pasted.searchParams.has("code") || pasted.searchParams.has("error")
   return isResponse ? null : "that address is incomplete: it has no code. Copy all of it"
 }

@@ -89,6 +89,6 @@ function withLoginCommand(error: unknown, command: string, urlPlace: string): un
     .filter((sentence) => !sentence.includes("--refresh-parameter"))
     .join(" ")
     .replaceAll("quorate login", () => command)
-  const hint = remedy === null ? usual : `${remedy}. To log in again, run: ${command}`
+  const hint = remedy === null ? usual : `run: ${command}\n${remedy}`
   return withErrorMessage(error, error.message, hint && withUrlAdvice(hint, urlPlace))
 }
