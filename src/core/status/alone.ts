@@ -67,6 +67,22 @@ export function hasVotingStorage({ members }: Pick<AdviceStatus, "members">): bo
   return (storage.votes ?? 1) === devices.length - 1
 }
 
+/** True if this device votes beside a storage that works, so it needs no connection to the others. */
+export function takesTurns(status: AdviceStatus): boolean {
+  const isServed = hasVotingStorage(status) && !isThirdDevice(status) && !isRestored(status)
+  return isServed && mayRefresh(status) && ["ok", "pending"].includes(status.storageWitness ?? "")
+}
+
+/**
+ * True if the storage no longer serves this device, and no other device is there to tell it why. It
+ * was probably removed, or has missed a recovery. So it may give its state up, and join again.
+ */
+export function isCutOff(status: AdviceStatus): boolean {
+  const isShutOut = ["unreadable", "device_behind"].includes(status.storageWitness ?? "")
+  const isBehind = status.storageWitness !== undefined && isRestored(status)
+  return (isShutOut || isBehind) && !otherDevices(status).some(({ connected }) => connected)
+}
+
 /** True between the steps in which a device gets or loses its vote beside the storage witness. */
 export function isChangingVotes(status: Pick<AdviceStatus, "members">): boolean {
   return status.members.some((one) => isStorage(one) && isVoter(one)) && !hasVotingStorage(status)
@@ -162,7 +178,13 @@ function precautionsWithStorage(
   // The storage still votes for a while after the last peer has left.
   const hasStarted = peers.length > 0 || isChangingVotes(status)
   const isComplete = hasVotingStorage(status)
-  const strangers = voters.filter((one) => isStranger(one) || (isInviting && !one.connected))
+  // A device knows the one that it has invited, and the one that has invited it.
+  const self = status.members.find((one) => one.self)
+  const isLinked = ({ id, invitedBy }: AdviceMember): boolean =>
+    self !== undefined && (invitedBy === self.id || self.invitedBy === id)
+  const strangers = voters.filter((one) =>
+    isInviting ? !one.connected : isStranger(one) && !isLinked(one),
+  )
   const leaders = isChangingVotes(status) ? [] : peers.filter(({ id }) => id === status.leader)
   const candidates: readonly (readonly [applies: boolean, Precaution])[] = [
     [problem !== null, { type: "fix-storage", problem: problem ?? "" }],

@@ -2,6 +2,7 @@
 
 import type { AdviceStatus, Precaution, Step } from "./advice-types.ts"
 import { advise, afterWaiting } from "./advice.ts"
+import { takesTurns } from "./alone.ts"
 import { absentDevices } from "./devices.ts"
 import type { StorageProblem } from "./storage-texts.ts"
 
@@ -23,7 +24,9 @@ export function advisesMeeting(status: AdviceStatus): boolean {
   const { precautions, steps } = advise(
     status.quorum === false ? afterWaiting({ ...status, cause }) : status,
   )
-  return steps.some(({ type }) => STEPS.has(type)) || precautions.some(needsMeeting)
+  // Through a storage that works, it is enough to open the other device.
+  const needsConnection = !takesTurns(status) && steps.some(({ type }) => STEPS.has(type))
+  return needsConnection || precautions.some(needsMeeting)
 }
 
 function needsMeeting(precaution: Precaution): boolean {

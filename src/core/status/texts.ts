@@ -43,6 +43,8 @@ export interface StageTexts {
   readonly withoutStorage?: string
   /** Follows `storageAction` if no other device is left. */
   readonly lostStorage?: string
+  /** What to do if the storage works, but has given this device no quorum yet. */
+  readonly storageSlow?: string
   /** Replaces the action if the files of the only device were restored or copied. */
   readonly restoredAlone?: string
   /** Replaces the action if the status has `takeoverAdvised`. It must state the risk. */

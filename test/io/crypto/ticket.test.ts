@@ -96,7 +96,7 @@ test("a text that is not a ticket is rejected, and the error does not quote it",
   )
 })
 
-const later = ticketText(ONE).replace("QUORATE1", "QUORATE2")
+const later = ticketText(ONE).replace("QUORATE1", "QUORATE3")
 const part = ticketText(ONE).slice(0, -8)
 
 test.each([
