@@ -19,9 +19,9 @@ const INDEX = "src/index.ts"
 const TASKS: Readonly<Record<string, string>> = {
   "Main calls": `openSession session.ensureLogin session.fetch session.getToken session.status
     session.subscribe session.logout session.close`,
-  Devices: `session.invite session.setWitnessStorage session.removeMember session.signOut session.leave
+  Devices: `session.invite session.join session.setWitnessStorage session.removeMember session.signOut session.leave
     session.becomeWitness session.harden session.suspend session.resume InviteOptions OpenInvitation
-    InvitationEnd InvitedMember PairingAttempt Joiner RemovalOptions Removal`,
+    InvitationEnd InvitedMember PairingAttempt Joiner JoinSessionOptions RemovalOptions Removal`,
   Repair: `session.takeOver session.recover session.setProvider RecoverOptions ProviderChange`,
   Errors: `ErrorKind QuorateError isQuorateError describeError ErrorCode PendingRefreshError`,
   "Session options": `SessionOptions ProviderOptions ClusterOptions KeyHolder Session`,

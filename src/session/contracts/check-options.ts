@@ -172,3 +172,11 @@ export function checkLoginOptions(options: LoginOptions): void {
 function isTime(ms: number | undefined): boolean {
   return ms === undefined || ms >= 0
 }
+
+/** A text such as "no" must not count as the user's consent. @throws QuorateError `INVALID_OPTIONS`. */
+export function checkJoinOptions(options: { ticket: unknown; discardLogin?: unknown }): void {
+  if (typeof options.ticket !== "string")
+    throw usageError("INVALID_OPTIONS", "ticket: must be a string")
+  if (typeof (options.discardLogin ?? false) !== "boolean")
+    throw usageError("INVALID_OPTIONS", "discardLogin: must be a boolean")
+}

@@ -55,7 +55,7 @@ export interface ProviderDependencies {
 export class SessionProvider {
   /** Reports that the status may be another one, although the member's is the same. */
   readonly changes: ChangeNotifier = new ChangeNotifier()
-  readonly #parts: ProviderDependencies
+  #parts: ProviderDependencies
   #application: KnownProvider | undefined
   /** The scope that `ensureLogin` has named. */
   #scope: string | undefined
@@ -63,6 +63,11 @@ export class SessionProvider {
   constructor(parts: ProviderDependencies) {
     this.#parts = parts
     this.#application = parts.application
+  }
+
+  /** Call this when the profile gets another cluster, with the provider in its new settings. */
+  startOver(provider: ProfileRecord["provider"]): void {
+    this.#parts = { ...this.#parts, provider }
   }
 
   /** What the client of a token is to this session. */

@@ -95,6 +95,12 @@ export class StatusFeed extends Announcer<ClusterStatus> {
     }
   }
 
+  /** The profile has another cluster. Its first status is announced whatever it says. */
+  startOver(): void {
+    this.#forUser.startOver()
+    this.#hasAnnounced = false
+  }
+
   close(): void {
     this.#isClosed = true
     this.#stop()

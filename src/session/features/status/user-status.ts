@@ -60,6 +60,13 @@ export class UserStatus {
     return () => this.#calls.delete(call)
   }
 
+  /** The profile has another cluster, so no banner of the old one may stay. */
+  startOver(): void {
+    this.#shown = null
+    this.#wait.stop()
+    this.#delay.stop()
+  }
+
   /** Returns what the user sees from now on. */
   of(reported: ClusterStatus): ClusterStatus {
     this.changesAtMs = Infinity

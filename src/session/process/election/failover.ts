@@ -46,6 +46,8 @@ interface Waiter {
 
 export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordinator {
   readonly clock: Clock
+  /** Reports each call of {@link PrimaryProxy.forgetCluster}, before its events. */
+  readonly startsOver: ChangeNotifier = new ChangeNotifier()
   readonly #leave: () => Promise<void>
   readonly #waiters = new Set<Waiter>()
   readonly #changes = new ChangeNotifier()
@@ -75,6 +77,7 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
   #demands: readonly PastDemand[] = []
   /** The targets whose tokens callers have taken while there was no primary process. */
   readonly #uses = new Map<string, TokenTarget | undefined>()
+  #startsOverCount = 0
   #closed = false
 
   /**
@@ -85,7 +88,7 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     super()
     this.clock = clock
     this.#leave = leave
-    this.#status = { ...INITIAL_CLUSTER_STATUS, cause: "starting", since: clock.wallMs() }
+    this.#status = firstStatus(clock)
   }
 
   /**
@@ -132,6 +135,29 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     this.#trouble = cause
     this.#unsubscribe()
     this.#current = null
+    this.emit({ type: "status", status: this.status() })
+  }
+
+  /**
+   * Call this when the profile gets another cluster, whose versions begin again. Nothing of the old
+   * one is served any more, and its primary process counts as gone.
+   */
+  forgetCluster(): void {
+    if (this.#closed) return
+    this.#unsubscribe()
+    this.#current = null
+    this.#token = null
+    this.#provider = null
+    this.#status = firstStatus(this.clock)
+    this.#lastReported = null
+    this.#stageOfLastPrimary = null
+    this.#recoveries = 0
+    this.#trouble = "starting"
+    this.#demands = []
+    this.#uses.clear()
+    this.#startsOverCount += 1
+    this.startsOver.notify()
+    this.#passOn({ type: "token", token: null })
     this.emit({ type: "status", status: this.status() })
   }
 
@@ -204,13 +230,21 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     const coordinator = await this.#currentOrNext()
     const goOn = ASK_NEXT_PRIMARY[command]
     if (goOn === undefined) return coordinator.run(command, argument)
-    const { epoch } = coordinator.status()
+    const [{ epoch }, count] = [coordinator.status(), this.#startsOverCount]
     try {
       return await coordinator.run(command, argument)
     } catch (error) {
       if (this.#isCurrent(coordinator)) throw error
-      return goOn(await this.#currentOrNext(), argument, error, epoch)
+      const next = await this.#currentOrNext()
+      // A login or an admission for the old cluster must not reach the new one.
+      if (count !== this.#startsOverCount) throw error
+      return goOn(next, argument, error, epoch)
     }
+  }
+
+  /** Resolves when there is a primary process. @throws QuorateError `TIMEOUT`, `CLOSED`. */
+  async connected(): Promise<void> {
+    await this.#currentOrNext()
   }
 
   async catchUp(): Promise<void> {
@@ -379,6 +413,10 @@ const ASK_NEXT_PRIMARY: {
   logout: async (next, _, error) => {
     if (next.token() !== null) throw error
   },
+}
+
+function firstStatus(clock: Clock): ClusterStatus {
+  return { ...INITIAL_CLUSTER_STATUS, cause: "starting", since: clock.wallMs() }
 }
 
 function noPrimary(cause: string): QuorateError {

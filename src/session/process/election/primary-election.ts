@@ -5,7 +5,12 @@
  * process is the primary.
  */
 
-import { isQuorateError, QuorateError } from "../../../core/base/errors.ts"
+import {
+  isQuorateError,
+  QuorateError,
+  retryableError,
+  tryOrNull,
+} from "../../../core/base/errors.ts"
 import { awaitLazyImport } from "../../../core/base/late.ts"
 import { randomBetween, type Random } from "../../../core/base/random.ts"
 import { networkSettings } from "../../../io/machine/caller-settings.ts"
@@ -16,11 +21,13 @@ import { machineLock } from "../../../io/machine/lock.ts"
 import type { ProfileDirectory } from "../../../io/machine/profile.ts"
 import { isSocketNew, socketFileIdentity } from "../../../io/machine/ipc/socket-file.ts"
 import { watchStopSignal } from "../../../io/machine/stop-signal.ts"
+import { readBlobs } from "../../../io/storage/sqlite.ts"
 import { IpcClient } from "../../../member/remote/ipc-client.ts"
 import type { Clock } from "../../../core/ports/clock.ts"
 import type { ClusterStatus, Coordinator } from "../../../core/ports/coordinator.ts"
 import { type Log, logFailure } from "../../../core/ports/log.ts"
 import type { HeldLock, MachineLock } from "../../../core/ports/machine-lock.ts"
+import type { ChangeProfile, ProfileChange } from "../../../core/ports/profile-change.ts"
 import type { KnownProvider } from "../../../core/oauth/provider.ts"
 import { hasRecord } from "../../profile/setup/settings.ts"
 import type { MemberPort } from "../../../io/network/member-port.ts"
@@ -31,8 +38,17 @@ export interface PrimaryMember {
   readonly coordinator: Coordinator
   readonly memberPort?: MemberPort | undefined
   readonly ipc?: Pick<IpcServer, "clients" | "isAnswering">
-  /** Closes the socket, then the member, then the lock. */
-  close(): Promise<void>
+  readonly changeProfile: ChangeProfile
+  /** Closes the socket, then the member, then the lock. See `IpcServer.close`. */
+  close(startsOver?: boolean): Promise<void>
+}
+
+/** What the member's process may ask of the election. */
+export interface Hosting {
+  /** Closes the member, and builds it again. */
+  readonly reopen: () => void
+  /** The same, but `write` gives the profile another cluster in between. */
+  readonly replaceMember: (write: () => Promise<void>) => Promise<void>
 }
 
 export interface PrimaryElectionOptions {
@@ -40,7 +56,7 @@ export interface PrimaryElectionOptions {
   readonly clock: Clock
   readonly random: Random
   /** Makes this process the primary process. Takes over the lock, and releases it if it throws. */
-  readonly host: (lock: HeldLock, again: () => void) => Promise<PrimaryMember>
+  readonly host: (lock: HeldLock, hosting: Hosting) => Promise<PrimaryMember>
   /**
    * Called if this IPC client should be the next primary process, so that it can load what a
    * primary needs.
@@ -95,6 +111,8 @@ const LONG_SEARCH = { share: 0.05, ceilingMs: 5_000 }
 const PAUSE_FOR_OTHERS_MS = [2, 6] as const
 /** Delays after an error that may need the user, in ms. Each is longer than the last. */
 const TROUBLE_MS = { min: 500, max: 2_000, growth: 1.5, ceiling: 15_000 }
+/** A change takes two calls from an IPC client. The others are for a crash, and for a rival. */
+const CHANGE_TRIES = 4
 
 interface CurrentRole extends PrimaryMember {
   readonly role: "primary" | "ipc-client"
@@ -102,8 +120,6 @@ interface CurrentRole extends PrimaryMember {
   lost: boolean
   /** Called once this is the current role. */
   readonly accepted: () => void
-  /** The profile's lock, if this process is the primary process. */
-  readonly lock?: MachineLock
 }
 
 export class PrimaryElection {
@@ -130,6 +146,8 @@ export class PrimaryElection {
   #socketMark: string | null = null
   /** The profile's lock, between the end of a member and the start of the one that replaces it. */
   #keptLock: MachineLock | null = null
+  /** Identifies the cluster whose state the coordinator has. */
+  #clusterMark: string | null = null
   #endPause: () => void = () => {}
   #unwatch: () => void = () => {}
   #cancelStay: () => void = () => {}
@@ -139,6 +157,7 @@ export class PrimaryElection {
   constructor(options: PrimaryElectionOptions) {
     this.#options = options
     this.coordinator = new PrimaryProxy(options.clock, () => this.#leave())
+    this.checkCluster()
   }
 
   /** Null between two primary processes. */
@@ -266,6 +285,7 @@ export class PrimaryElection {
         this.#othersFirst = !isSuccessor
         if (isSuccessor) this.#options.prepare(this.coordinator.status())
       },
+      startsOver: () => this.coordinator.forgetCluster(),
       lost: () => {
         role.lost = true
         this.#options.log?.info("the primary process is gone")
@@ -278,7 +298,9 @@ export class PrimaryElection {
       this.#othersFirst = false
       this.#cancelStay = clock.timer(clock.nowMs() + STAYING_MS, () => link.note({ type: "stays" }))
     }
-    const role: CurrentRole = { role: "ipc-client", coordinator, lost: link.ended, accepted, close }
+    const changeProfile: ChangeProfile = (change) => coordinator.changeProfile(change)
+    const own = { accepted, changeProfile, close, coordinator }
+    const role: CurrentRole = { role: "ipc-client", lost: link.ended, ...own }
     return role
   }
 
@@ -300,38 +322,63 @@ export class PrimaryElection {
     }
     // The member may ask to be built again while it starts, and more than once.
     const asked = Promise.withResolvers<void>()
-    const hosted = await this.#options.host({ close }, () => asked.resolve())
+    const hosted = await this.#options.host(
+      { close },
+      { reopen: asked.resolve, replaceMember: (write) => this.#replaceMember(role, lock, write) },
+    )
     const accepted = (): void => {
       const stop = (): Promise<void> => this.#stopServing(role)
       this.#unwatch = watchStopSignal({ stop, resume: () => this.#seekAgain() })
       void asked.promise.then(() => this.#rebuild(role, lock))
     }
-    const role: CurrentRole = { role: "primary", lost: false, accepted, lock, ...hosted }
+    const role: CurrentRole = { role: "primary", lost: false, accepted, ...hosted }
     return role
   }
 
   /**
-   * Closes the member, lets `change` replace the profile's content, and starts a new member.
-   *
-   * @throws QuorateError `HOST_BUSY` if another session has the profile open, because it would keep
-   *   the old state in memory; the errors of `change`.
+   * Has the primary process make the change. It replaces its member for that, and so can't respond
+   * to an IPC client. The next one finds the change made, or makes it after a crash.
    */
-  async replaceMember(change: () => Promise<void>): Promise<void> {
+  async changeProfile(change: ProfileChange, tries: number = CHANGE_TRIES): Promise<void> {
+    await this.coordinator.connected()
     const role = this.#currentRole
-    if (role?.lock === undefined || role.ipc?.clients !== 0) {
-      const message = `another session has ${this.#options.directory.path} open`
-      throw new QuorateError("HOST_BUSY", "retryable", message, {
-        hint: "close the other programs that use this login, and try again",
-        problem: "profile_open",
-      })
+    try {
+      if (role === null) throw memberReplaced()
+      await role.changeProfile(change)
+    } catch (error) {
+      if (tries === 1 || (role !== null && this.#currentRole === role)) throw error
+      await this.changeProfile(change, tries - 1)
+    }
+  }
+
+  /** Closes the member, lets `write` replace the profile's content, and starts a new member. */
+  async #replaceMember(
+    role: CurrentRole,
+    lock: MachineLock,
+    write: () => Promise<void>,
+  ): Promise<void> {
+    if (this.#closed || this.#currentRole !== role) {
+      // An IPC client asks again only if its connection has ended.
+      await this.#seeking
+      throw memberReplaced()
     }
     this.#unwatch()
-    this.#keptLock = role.lock
-    const changed = this.#stopServing(role).then(() => (this.#closed ? undefined : change()))
+    this.#keptLock = lock
+    const written = this.#stopServing(role, true).then(write)
     // A session that closes meanwhile keeps the lock until then.
-    await (this.#seeking = changed.catch(() => {}))
+    await (this.#seeking = written.catch(logFailure(this.#options.log, "cannot start over")))
     this.#seekAgain()
-    await changed
+    await written
+  }
+
+  /**
+   * Forgets the cluster if the profile has got another. No primary process can tell that to a
+   * session that was suspended, or hadn't connected yet.
+   */
+  checkCluster(): void {
+    const before = this.#clusterMark
+    this.#clusterMark = clusterMark(this.#options.directory) ?? before
+    if (before && before !== this.#clusterMark) this.coordinator.forgetCluster()
   }
 
   /**
@@ -353,6 +400,7 @@ export class PrimaryElection {
       role.role === "primary" ? "became the primary process" : "connected to the primary process",
     )
     this.#introduceTo(role)
+    this.checkCluster()
     this.coordinator.connect(role.coordinator)
     role.accepted()
     return true
@@ -362,13 +410,14 @@ export class PrimaryElection {
    * Gives up the primary role. This happens for example before the terminal suspends this process,
    * because a suspended primary process would keep its lock.
    */
-  #stopServing(role: CurrentRole): Promise<void> {
+  #stopServing(role: CurrentRole, startsOver = false): Promise<void> {
     if (this.#currentRole !== role) return Promise.resolve()
     this.#options.log?.info("is no longer the primary process")
     this.#currentRole = null
     // A listener that closes the session during `disconnect` must wait for this member.
-    this.#seeking = Promise.resolve().then(() => role.close())
-    this.coordinator.disconnect()
+    this.#seeking = Promise.resolve().then(() => role.close(startsOver))
+    if (startsOver) this.coordinator.forgetCluster()
+    else this.coordinator.disconnect()
     return this.#seeking
   }
 
@@ -429,6 +478,21 @@ export class PrimaryElection {
     await this.#seeking.finally(() => this.#keptLock?.close())
     await this.#currentRole?.close()
   }
+}
+
+/**
+ * Differs for each cluster, and for each ticket that leads into the same one. Empty until a member
+ * has started, and null if the store can't be read.
+ */
+function clusterMark({ stateDb }: ProfileDirectory): string | null {
+  const blobs = tryOrNull(() => readBlobs(stateDb, ["genesis", "ticket"]))
+  if (blobs === null) return null
+  const genesis = blobs.readBlob("genesis")
+  return genesis === null ? "" : [genesis, blobs.readBlob("ticket")].join(" ")
+}
+
+function memberReplaced(): QuorateError {
+  return retryableError("TIMEOUT", "the profile's member was being replaced", "try again")
 }
 
 function causeOf(error: unknown): string {

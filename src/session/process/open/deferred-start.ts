@@ -125,6 +125,7 @@ export class DeferredStart implements LateStart {
       idToken: delayed("idToken"),
       importLogin: delayed("importLogin"),
       invite: delayed("invite"),
+      join: delayed("join"),
       leave: delayed("leave"),
       leaveTicket: delayed("leaveTicket"),
       login: delayed("login"),

@@ -7,7 +7,7 @@ import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
-import type { Session } from "../../../../src/index.ts"
+import { describeStage, type Session } from "../../../../src/index.ts"
 import { directory, loggedIn, login, open, server } from "../../profiles.ts"
 
 const cluster = { listen: ["127.0.0.1:0"] }
@@ -49,17 +49,19 @@ test("the same session gets a login of its own, and nothing carries over", async
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
 })
 
-test("a later session logs in once it is alone, and the old ticket stays ignored", async () => {
+test("an IPC client logs in beside the primary process, and the old ticket stays ignored", async () => {
   const { as, laptop, options } = await paired()
   await laptop.leave()
   await laptop.close()
   const [later, other] = [await open(options), await open(options)]
   const tokens = await as.mint({ accountId: "bob" })
 
-  for (const session of [later, other])
-    await expect(session.login(tokens)).rejects.toMatchObject({ problem: "profile_open" })
+  expect(describeStage(other.status()).title).toBe("Signed out")
+
+  await other.login(tokens)
+
+  expect(await later.getToken()).toMatchObject({ accessToken: tokens.access_token, epoch: 1 })
   await other.close()
-  await vi.waitFor(() => later.login(tokens), { timeout: 20_000 })
   await later.close()
 
   const next = await open(options)
@@ -67,6 +69,19 @@ test("a later session logs in once it is alone, and the old ticket stays ignored
   const { ticket } = await next.invite()
   const third = await open({ profile: directory(), cluster, ticket })
   expect(await third.getToken()).toMatchObject({ accessToken: tokens.access_token })
+})
+
+test("sessions without a provider log in at the same time, at the server of the old cluster", async () => {
+  const { as, asUser, laptop, options } = await paired()
+  const { profile } = options
+  const sessions = [await open({ profile }), await open({ profile })]
+  await laptop.signOut()
+  await soon(() => expect(sessions.map((one) => one.status().hasLeft)).toEqual([true, true]))
+
+  await Promise.all(sessions.map((one) => one.ensureLogin(asUser)))
+
+  expect(await laptop.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+  expect(as.counters().tokensSentTwice).toBe(0)
 })
 
 test("a login that is still needed keeps the profile as it is", async () => {

@@ -228,13 +228,10 @@ test("without a witness, `completed()` says that the new device needs a fallback
   })
 })
 
-test("a profile that is open elsewhere doesn't join, and invalid options don't use the ticket", async () => {
+test("invalid options don't use the ticket", async () => {
   const { desk, joinLaptop, laptop } = await home()
-  const other = await open(laptop)
   const { ticket } = await desk.invite()
 
-  await expect(joinLaptop(ticket, true)).rejects.toMatchObject({ code: "HOST_BUSY" })
-  await other.close()
   for (const wrong of [{ idleLimitMs: -1 }, { origins: ["no origin"] }]) {
     const opening = open({ ...laptop, ...wrong, ticket })
     await expect(opening).rejects.toMatchObject({ code: "INVALID_OPTIONS" })

@@ -28,7 +28,7 @@ async function primaryAndRival(whileStarting = (_rebuild: () => void) => {}) {
     directory,
     clock: systemClock,
     random: Math.random,
-    host: async (lock, rebuild) => {
+    host: async (lock, { reopen: rebuild }) => {
       const close = async () => {
         await seen.whileClosing()
         lock.close()
@@ -41,7 +41,7 @@ async function primaryAndRival(whileStarting = (_rebuild: () => void) => {}) {
       seen.builds += 1
       seen.rebuild = rebuild
       if (seen.builds === 1) whileStarting(rebuild)
-      return { coordinator: new FakeMember(), close }
+      return { coordinator: new FakeMember(), changeProfile: () => Promise.resolve(), close }
     },
     prepare: () => {},
     patienceMs: 1_000,
