@@ -6,6 +6,7 @@ import { expect, test, vi } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { MINUTE_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { loginAnswer } from "../../cluster/simulate/story/login.ts"
 import { describeError, describeStage } from "../../src/index.ts"
 
 /** The desk is the only voter. */
@@ -67,6 +68,20 @@ test("a device that returns with a newer pair still repairs the login", async ()
 
   expect(await refresh()).toMatchObject({ epoch: 1 })
   expect(server.counts).toMatchObject({ rejected: 1, revoked: 0 })
+})
+
+test("tokens that an application passes at each start don't replace that login at once", async () => {
+  const { desk, ensureLogin, home, server } = await refreshedElsewhere()
+  const tokens = loginAnswer(server.mint(home.nowMs), 3_600)
+  const given = { access_token: tokens.accessToken, refresh_token: tokens.refreshToken ?? "" }
+
+  await ensureLogin({ tokens: given })
+  await home.finish(desk.application.session.login({ tokens: given, ifNeeded: true }))
+  expect(desk.status().epoch).toBe(1)
+
+  await home.runFor(75 * MINUTE_MS)
+  await ensureLogin({ tokens: given })
+  expect(desk.status().epoch).toBe(2)
 })
 
 test("a standby login serves meanwhile, and doesn't hide that the user is needed", async () => {

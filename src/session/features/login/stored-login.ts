@@ -14,6 +14,8 @@ const OWN_LOG_MS = 3_000
 const FIRST_TOKEN_MS = 30_000
 /** How long a refresh that is under way may delay the prompt, in ms. */
 const ATTEMPT_MS = 10_000
+/** How long after its token's expiry a login that may still work is kept from an import, in ms. */
+const REPAIR_MS = 600_000
 
 /**
  * True if there is a login that isn't known to be invalid. Waits for other devices only if this one
@@ -69,6 +71,16 @@ export async function waitForNewsAfterRejection(
   const isOver = ({ holder, inDoubtSince }: ClusterStatus): boolean =>
     holder === null || inDoubtSince !== null
   await waitUntil(coordinator, signal, ATTEMPT_MS, isOver)
+}
+
+/**
+ * True while an absent device may repair a rejected login. A person may replace it, but not the
+ * tokens that an application passes at each start, which may be long dead.
+ */
+export function awaitsRepair(coordinator: Coordinator): boolean {
+  const { cause, expiresAt, since } = coordinator.status()
+  const untilMs = Math.max(since, expiresAt ?? 0) + REPAIR_MS
+  return cause === "may_be_revoked" && coordinator.clock.wallMs() < untilMs
 }
 
 function isWitness({ members }: ClusterStatus): boolean {
