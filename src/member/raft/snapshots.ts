@@ -45,8 +45,8 @@ export class Snapshots {
   #currentPairChanged = false
   /** The members, their keys or the server changed since the last clean-up. */
   #hasNewRoster = false
-  /** True while the log has to be kept. See `#takeSnapshot`. */
-  #isPostponed = false
+  /** True if a member that was away might reject the last snapshot, so that another is due. */
+  #isUnconfirmed = false
   #cancel: () => void = () => {}
 
   constructor(options: SnapshotsOptions) {
@@ -98,8 +98,8 @@ export class Snapshots {
     const { listener, runner, stateMachine } = this.#options
     const { state } = stateMachine
     this.#hasNewRoster ||= levelOf(state) >= 2 && hasNewRoster(before, state)
-    const isNeeded = this.#isPostponed || this.#hasNewRoster
-    if (isNeeded && !this.#currentPairChanged) this.scheduleCleanUp(this.#isPostponed)
+    const isNeeded = this.#isUnconfirmed || this.#hasNewRoster
+    if (isNeeded && !this.#currentPairChanged) this.scheduleCleanUp(this.#isUnconfirmed)
     const result = this.previousTokens.applied(before)
     if (result !== null) listener.replacementFound(result)
     const { applied, snapshotIndex } = runner.status
@@ -149,9 +149,9 @@ export class Snapshots {
     // The state after its own removal lacks the keys that open the pair it may have to hand in.
     if (runner.isClosed || wasRemoved(state, self)) return false
     if (applied <= snapshotIndex && !isForced) return true
-    this.#isPostponed =
-      !isFullMember(state, self) && !isConfirmedBy(keysOfMembers(state).full, state, crypto)
-    if (this.#isPostponed) return false
+    // A full member is believed without that confirmation, but only by those that know it.
+    this.#isUnconfirmed = !isConfirmedBy(keysOfMembers(state).full, state, crypto)
+    if (this.#isUnconfirmed && !isFullMember(state, self)) return false
     runner.input({ type: "compact", index: applied, data: stateMachine.snapshot() })
     return !runner.isClosed
   }

@@ -5,6 +5,9 @@ import { expect, test } from "vitest"
 
 import type { Capability } from "../../../src/core/refresh/types.ts"
 import type { Introductions } from "../../../src/core/ports/transport.ts"
+import { nodeCrypto } from "../../../src/io/crypto/node-crypto.ts"
+import { decodeSnapshotData } from "../../../src/io/wire/entries.ts"
+import { isConfirmedBy, keysOfMembers } from "../../../src/member/state/roster-check.ts"
 import { type MemberRelease, TODAY } from "../../../cluster/simulate/world/member-release.ts"
 import { Scenario } from "../../../cluster/simulate/scenario/scenario.ts"
 
@@ -89,6 +92,19 @@ test("two devices that were off find the devices that a newcomer has admitted", 
 
   expect(cluster.stages()).toEqual(["ready", "ready", "ready", "ready"])
   expect(new Set(cluster.heads()).size).toBe(1)
+})
+
+test("a newcomer replaces a snapshot that it took before anybody had vouched for it", async () => {
+  const cluster = await Scenario.loggedIn()
+  const late = cluster.world.arrive()
+  late.enter(await cluster.ask(1, (one) => one.admit(late.newcomer)))
+  cluster.member(1).crash()
+
+  late.start()
+  await cluster.runFor(MINUTE_MS)
+
+  const { state } = decodeSnapshotData(late.disk.content.persisted!.snapshot.data)
+  expect(isConfirmedBy(keysOfMembers(state).full, state, nodeCrypto)).toBe(true)
 })
 
 test("a device that is away and knows only one of the others is named, so that this one does not go first", async () => {
