@@ -11,7 +11,13 @@ import { findError, isErrorBody } from "./answers/dialects.ts"
 import { fieldFinder, isJsonObject, type JsonObject, parseForm } from "./json.ts"
 import { ASSUMED_LIFETIME_SECONDS, secondsLeft } from "./answers/lifetime.ts"
 import { readSavedTokens, type SavedTokens } from "./saved-expiry.ts"
-import { prefixedRefreshNames, savedNames, withStandardNames } from "./saved-tokens.ts"
+import {
+  nestedLogins,
+  placesText,
+  prefixedRefreshNames,
+  savedNames,
+  withStandardNames,
+} from "./saved-tokens.ts"
 import { tokenProblem } from "./token-problem.ts"
 import { fitsInLogEntry, PAIR_BYTES_MAX, type ParsedTokens, readTokens } from "./answers/tokens.ts"
 import type { TokenResponse } from "./types.ts"
@@ -64,7 +70,7 @@ export function readTokenImport(
   const plain = withoutSpaces(given)
   const { names, response: saved } = pathTo(plain) ?? { names: [], response: plain }
   const response = isFresh ? saved : withStandardNames(saved)
-  if (!names.every((name) => WRAPPERS.has(name))) return refuseOtherTool(names)
+  if (!names.every((name) => WRAPPERS.has(name))) return refuseOtherTool(nestedLogins(plain))
   const read = isFresh
     ? { ...readTokens(saved), endsAtMs: null, lacksZone: false, localTimes: {} }
     : readSavedTokens(saved, { savedAtMs, nowMs, reader: "import" })
@@ -97,14 +103,11 @@ const MISSING = "refresh_token is missing, so the login could not be refreshed"
  * Rejects tokens from another tool's own file. If both that tool and quorate used the refresh
  * token, the second one to refresh would get the login revoked.
  */
-function refuseOtherTool(names: readonly string[]): Parsed<never> {
-  const pointer = names
-    .map((name) => `/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`)
-    .join("")
-  const at = quote(pointer, 128)
+function refuseOtherTool(places: readonly string[]): Parsed<never> {
+  const at = places.length === 1 ? placesText(places) : "PLACE"
   return {
     ok: false,
-    problem: `the tokens are in ${at}: this is the login of another tool, which would use the same refresh token`,
+    problem: `the tokens are in ${placesText(places) || "a nested object"}: this is the login of another tool, which would use the same refresh token`,
     hint: `log in here as well; or let an application read that tool's tokens: openSession({ follow: { path, read: ${at} } })`,
   }
 }

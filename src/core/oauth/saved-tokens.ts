@@ -6,8 +6,9 @@
  * may belong to another service, and must not reach this login's authorization server.
  */
 
+import { quote } from "../base/errors.ts"
 import { EXPIRY_FIELDS, LIFETIME_FIELDS, TIME_SECONDS_MIN } from "./answers/lifetime.ts"
-import { type JsonObject, normalizeFieldName } from "./json.ts"
+import { isJsonObject, type JsonObject, normalizeFieldName } from "./json.ts"
 
 /** Names that the user has given, for a file whose names are not recognized. */
 export interface CustomFieldNames {
@@ -52,6 +53,8 @@ const RESPONSE_FIELD = /token|expir|^scopes?$/
 /** A refresh token with such a prefix is not worth suggesting. */
 const UNUSABLE_PREFIX = /old|prev|last|backup|crypt|hash/
 
+const PLACES_SHOWN = 10
+
 const isOneOf = (plain: string, names: readonly string[]): boolean =>
   names.some((name) => normalizeFieldName(name) === plain)
 
@@ -62,6 +65,33 @@ export function prefixedRefreshNames(object: JsonObject): readonly string[] {
     const isText = typeof object[name] === "string"
     return isText && /.refreshtoken$/.test(plain) && !UNUSABLE_PREFIX.test(plain)
   })
+}
+
+/** Yields a JSON Pointer to each object that passes the test. */
+export function* findObjects(
+  value: unknown,
+  test: (object: JsonObject) => boolean,
+  at = "",
+): Generator<string, undefined> {
+  if (typeof value !== "object" || value === null) return
+  if (isJsonObject(value) && test(value)) yield at
+  for (const [name, member] of Object.entries(value))
+    yield* findObjects(member, test, `${at}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`)
+}
+
+/** Returns the places below the top level that have a refresh token. */
+export function nestedLogins(root: unknown): readonly string[] {
+  const isLogin = (object: JsonObject): boolean => {
+    const token = object[savedNames(object).refresh ?? ""]
+    return typeof token === "string" && token !== ""
+  }
+  return [...findObjects(root, isLogin)].filter((at) => at !== "")
+}
+
+/** Lists places for a hint. Only the user knows which of them belongs to which server. */
+export function placesText(places: readonly string[]): string {
+  const shown = places.slice(0, PLACES_SHOWN).map((at) => quote(at, 128))
+  return shown.join(", ") + (places.length > PLACES_SHOWN ? ", and more" : "")
 }
 
 /** @param prefix what the names of the login's fields begin with, in plain spelling. */

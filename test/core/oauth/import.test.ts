@@ -155,6 +155,11 @@ test.each([
     '{"tokens":{"refresh_token":"secret-RT"}}',
     'in "/tokens": this is the login of another tool',
   ],
+  [
+    "another tool's logins",
+    '{"a":{"refresh_token":"secret-RT"},"b":{"refresh_token":"secret-2"}}',
+    'in "/a", "/b": this is',
+  ],
   ["a token that may be another service's", "SLACK_REFRESH_TOKEN=secret", '"SLACK_REFRESH_TOKEN"'],
   ["two logins", "A_REFRESH_TOKEN=secret\nB_REFRESH_TOKEN=secret2", '"B_REFRESH_TOKEN"'],
   ["two values", "REFRESH_TOKEN=secret\nREFRESH_TOKEN=secret2", "line 2"],

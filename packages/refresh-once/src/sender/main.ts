@@ -3,12 +3,12 @@
  * outlives the application, so neither `kill -9` nor Ctrl-C loses a response that is on its way.
  */
 
-import { closeSync } from "node:fs"
+import { closeSync, fsyncSync, rmSync, writeSync } from "node:fs"
 import net from "node:net"
 
 import { exchange } from "../shared/exchange.ts"
 import { directFetch, withSameOriginRedirect } from "./direct-fetch.ts"
-import { ignoringErrors, type Job, runJob } from "./job.ts"
+import { ignoringErrors, type Job, type OpenJournal, runJob } from "./job.ts"
 import { tolerantFetch } from "./tolerant-fetch.ts"
 
 /** The application's network settings that a new process does not inherit. */
@@ -40,7 +40,19 @@ export async function main(job: ReceivedJob): Promise<void> {
   const likeApplication = process.versions["bun"] === undefined ? tolerantFetch : fetch
   const send = direct ? withSameOriginRedirect(directFetch(direct.proxy)) : likeApplication
   const response = await runJob(job, (attempt) => exchange(attempt, send), direct !== undefined)
+  if (job.journal) ignoringErrors(() => admitOtherHosts(job.journal!))
   // The application continues when it has read the line, and doesn't wait for this process to exit.
   for (const descriptor of job.locks) ignoringErrors(() => closeSync(descriptor))
   process.stdout.on("error", () => {}).write(`${JSON.stringify(response)}\n`, () => process.exit())
+}
+
+/** If the application has ended, other hosts would otherwise wait for minutes. */
+function admitOtherHosts({ descriptor, hostLock }: OpenJournal): void {
+  if (hostLock === undefined) return
+  try {
+    writeSync(1, " ")
+  } catch {
+    fsyncSync(descriptor)
+    rmSync(hostLock)
+  }
 }

@@ -4,36 +4,19 @@
  * must hold at each of them.
  */
 
-import { realpathSync, statSync } from "node:fs"
-
-import {
-  tryOrNull,
-  errorCodeOrNull,
-  isQuorateError,
-  type QuorateError,
-  quote,
-  retryableError,
-} from "../../../../src/core/base/errors.ts"
 import { onHandover } from "../../../../src/io/files/handover.ts"
-import { type FileLock, lockFile, lockSharedFile } from "../folder/file-lock.ts"
 import { newestToken } from "../folder/storage.ts"
-import { untilAborted } from "../shared/until-aborted.ts"
-import { limitWait } from "../wait-limit.ts"
-import { warnOnce } from "../warn.ts"
-import { checkOptions, plainHttpError } from "./check-options.ts"
-import { journalPath } from "./journal.ts"
+import { checkOptions } from "./check-options.ts"
+import { realPath, withinTimeout, withLocks } from "./locks.ts"
 import { noLoginInFileError, readSettledTokenFile } from "./read-tokens.ts"
-import { refreshLocked } from "./refresh.ts"
-import { type FileTokens, withoutRefreshToken } from "./token-fields.ts"
-import { isGoodEnough, isRefreshFutile, isValid, type TokenNeed } from "./token-need.ts"
-import { checkWritable, toolFileUnusable } from "./tool-file.ts"
+import { withoutRefreshToken } from "./token-fields.ts"
+import { checkWritable } from "./tool-file.ts"
 import type { RefreshFileOptions, TakenTokens, TokenFields, TokenObject } from "./types.ts"
 import { finishLastRefresh, writeToolFile } from "./update-file.ts"
+import { validTokens } from "./valid-tokens.ts"
 
 export type * from "./types.ts"
 
-const MIN_TTL_MS = 60_000
-const TIMEOUT_MS = 30_000
 /** How often to hand a login over if an older version of the tool refreshes it each time. */
 const HANDOVERS_MAX = 3
 
@@ -50,93 +33,7 @@ export async function refreshFile<T extends object = TokenObject>(
   path: string,
   options: RefreshFileOptions,
 ): Promise<T> {
-  checkOptions(path, options)
-  const { fields = {}, force = false, minTtlMs = MIN_TTL_MS, rejected = null, signal } = options
-  const beganMs = Date.now()
-  const file = realPath(path)
-  const before = await readSettledTokenFile(file, fields)
-  const need: TokenNeed = { minTtlMs, force, rejected, known: before?.accessToken ?? null }
-  if (before !== null) {
-    if (before.problem !== null)
-      warnOnce(`${quote(file, 256)}: ${before.problem}`, "REFRESH_FILE_UNCLEAR_FIELD")
-    const margin = isRefreshFutile(file, before, options.minTtlMs) ? 0 : minTtlMs
-    if (isGoodEnough(before, { ...need, minTtlMs: margin, known: null })) {
-      // A developer must learn of this before a user's token expires.
-      const insecure = plainHttpError(options)
-      if (insecure !== null) warnOnce(insecure.message, "REFRESH_ONCE_NO_TLS")
-      return before.object as T
-    }
-    if (before.refreshToken === null)
-      return validTokensOrThrow<T>(before, need, noLoginInFileError(file))
-  } else if (!tryOrNull(() => statSync(journalPath(file)).size)) throw noLoginInFileError(file)
-  try {
-    const { object } = await withinTimeout(options, (limit) => {
-      const work = withLocks(file, limit, (locks) =>
-        refreshLocked({ path: file, options, need, beganMs, locks, signal: limit }),
-      )
-      // The refresh goes on after the caller's time, and the next call has its response.
-      return untilAborted(work, limit)
-    })
-    return object as T
-  } catch (error) {
-    signal?.throwIfAborted()
-    const tokens = (await readSettledTokenFile(file, fields)) ?? before
-    if (tokens === null) throw error
-    return validTokensOrThrow<T>(tokens, need, error as QuorateError)
-  }
-}
-
-/** @param work gets a signal that ends the wait. @throws QuorateError `TIMEOUT` */
-async function withinTimeout<T>(
-  { signal, timeoutMs = TIMEOUT_MS }: RefreshFileOptions,
-  work: (limit: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const wait = limitWait(timeoutMs, signal)
-  try {
-    return await work(wait.signal)
-  } catch (error) {
-    signal?.throwIfAborted()
-    if (!wait.signal.aborted) throw error
-    const message = `no valid token was available within ${timeoutMs / 1_000} s`
-    throw retryableError("TIMEOUT", message, "try again; the refresh continues")
-  } finally {
-    wait.end()
-  }
-}
-
-/**
- * Returns the file's tokens if this caller can still use them, although they were not refreshed.
- *
- * @throws `error` if the caller can't use them.
- */
-function validTokensOrThrow<T>(tokens: FileTokens, need: TokenNeed, error: QuorateError): T {
-  const { accessToken } = tokens
-  if (need.force || accessToken === need.rejected || !isValid(tokens)) throw error
-  return tokens.object as T
-}
-
-/** @throws QuorateError of the kind `store` if the file can't be locked; the signal's reason. */
-async function withLocks<T>(
-  file: string,
-  signal: AbortSignal,
-  work: (locks: readonly [FileLock, ...FileLock[]]) => Promise<T>,
-): Promise<T> {
-  const path = journalPath(file)
-  const locks: FileLock[] = []
-  try {
-    const journal = await lockFile(path, file, signal)
-    locks.push(journal)
-    if (journal.problem !== undefined)
-      warnOnce(`${path} is not locked: ${journal.problem}`, "REFRESH_ONCE_UNPROTECTED")
-    const shared = await lockSharedFile(file, signal)
-    if (shared !== null) locks.push(shared)
-    return await work([journal, ...locks.slice(1)])
-  } catch (error) {
-    signal.throwIfAborted()
-    throw isQuorateError(error) ? error : toolFileUnusable(path, "cannot be used", error)
-  } finally {
-    for (const lock of locks) lock.release()
-  }
+  return (await validTokens(path, options)).object as T
 }
 
 /**
@@ -163,12 +60,12 @@ export async function takeFromFile<T>(
   const { fields = {} } = options
   const file = realPath(path)
   const result = await withinTimeout(options, (limit) =>
-    withLocks(file, limit, async ([journal]) => {
-      await finishLastRefresh(file, fields, journal.descriptor)
+    withLocks(file, limit, async ({ journal }) => {
+      await finishLastRefresh(file, fields, journal)
       for (let tries = 0; tries < HANDOVERS_MAX; tries += 1) {
         const tokens = await readSettledTokenFile(file, fields)
-        if (tokens === null && noLoginInFileError(file).kind === "store")
-          throw noLoginInFileError(file)
+        if (tokens === null && noLoginInFileError(file, fields).kind === "store")
+          throw noLoginInFileError(file, fields)
         if (tokens?.refreshToken == null) return null
         checkWritable(file)
         const { accessToken, endsAtMs, object, refreshToken } = tokens
@@ -216,18 +113,5 @@ async function removeToken(
     if (tokens.refreshToken !== refreshToken) return false
     const after = withoutRefreshToken(tokens.text, fields)
     if (after === null || writeToolFile(file, tokens, { ...tokens, text: after })) return true
-  }
-}
-
-/**
- * Returns the file's real path, so that two paths to one file share one lock. If there is no file,
- * returns the path as it is.
- */
-function realPath(path: string): string {
-  try {
-    return realpathSync(path)
-  } catch (error) {
-    if (errorCodeOrNull(error) === "ENOENT") return path
-    throw toolFileUnusable(path, "cannot be read", error)
   }
 }

@@ -8,7 +8,8 @@
 export interface TokenFields {
   /**
    * The object that holds the tokens, as a JSON Pointer such as `/profiles/default` or
-   * `/accounts/0`. Only this object is read and edited, so a time beside it is ignored.
+   * `/accounts/0`. A time in its parent also counts and is renewed, unless the parent has a token
+   * or another login.
    *
    * @defaultValue the whole file
    */

@@ -3,12 +3,13 @@
 // A tool that is killed in the middle of a refresh, at each of its steps. The server ends the login
 // if a refresh token comes twice.
 
-import { unlinkSync } from "node:fs"
+import { readFileSync, unlinkSync, writeFileSync } from "node:fs"
 
 import { expect, test, vi } from "vitest"
 
 import { useOwnHome } from "../../../../test/setup/own-home.ts"
 import { refreshFile } from "../../src/token-file/index.ts"
+import { journalPath } from "../../src/token-file/journal.ts"
 import { lockHolders, tool } from "./tool.ts"
 
 /** `lockHolders` reads /proc. */
@@ -48,6 +49,29 @@ test("a tool with another home directory recovers the response from the journal"
 
   expect(as.isAlive(String((await refreshFile(file, options)).refresh_token))).toBe(true)
   expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
+
+test.runIf(hasProc)("the journal has no readable secret, and outlasts a damaged file", async () => {
+  const { as, file, logIn, options, rotated, run } = await tool({ delayAfterCommitMs: Infinity })
+  const old = await logIn({ other: "another secret" })
+  const text = readFileSync(file, "utf8")
+  const { child, output } = run()
+  await rotated(1)
+  child.kill("SIGKILL")
+  await output
+  as.knobs.delayAfterCommitMs = 0
+  await expect.poll(() => lockHolders(file)).toEqual([])
+  const journal = readFileSync(journalPath(file), "utf8")
+  useOwnHome()
+
+  writeFileSync(file, text.slice(0, 20))
+  await expect(refreshFile(file, options)).rejects.toMatchObject({ code: "STORE_UNUSABLE" })
+  writeFileSync(file, text)
+  const { access_token, refresh_token } = await refreshFile(file, options)
+
+  expect(as.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+  for (const secret of [old, "another secret", access_token, refresh_token])
+    expect(journal).not.toContain(secret)
 })
 
 test.runIf(hasProc)("nodemon's signal to the tool and its sender loses nothing", async () => {

@@ -1,11 +1,22 @@
 // What a refresh has left behind that was cut off. In the frozen files, only the journal has it.
 
-import { copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import {
+  closeSync,
+  copyFileSync,
+  existsSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs"
 import { dirname, join } from "node:path"
 
 import { expect, test } from "vitest"
 
+import { encrypt } from "../../src/folder/record.ts"
 import { refreshFile } from "../../src/token-file/index.ts"
+import { refreshTokenHash, withCopyInJournal, writeJournal } from "../../src/token-file/journal.ts"
 import { type Tool, tool } from "./tool.ts"
 
 const OLD = join(
@@ -67,6 +78,30 @@ test.each([
 
   expect(refresh_token).toBe("rt-1")
   expect(tokens()).toMatchObject({ private: { refresh_token: "rt-p" } })
+})
+
+test("a rewrite that is cut off leaves the copy that decrypts the response", async () => {
+  const { as, file, journal, options } = await onlyInJournal("none")
+  const text = '{"refresh_token":"rt-0"}'
+  const answer = { accessToken: "at-1", refreshToken: "rt-1", scope: null, issuedAtMs: Date.now() }
+  const descriptor = openSync(journal, "w")
+  writeJournal(descriptor, { sent: refreshTokenHash("rt-0"), sealed: encrypt(answer, "rt-0") })
+  const rewrite = (isWhole: boolean): unknown =>
+    withCopyInJournal(
+      descriptor,
+      { encoding: "utf8", text },
+      () => true,
+      () => isWhole,
+    )
+
+  rewrite(true)
+  expect(readFileSync(journal, "utf8")).not.toContain("rt-0")
+  rewrite(false)
+  closeSync(descriptor)
+  writeFileSync(file, text.slice(0, 10))
+
+  expect(await refreshFile(file, options)).toMatchObject({ refresh_token: "rt-1" })
+  expect([as.counters().posts, readFileSync(journal, "utf8")]).toEqual([0, ""])
 })
 
 test("an empty file has no login, and after a logout no token stays in the journal", async () => {

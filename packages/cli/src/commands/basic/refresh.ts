@@ -3,11 +3,9 @@
  * necessary.
  */
 
-import { statSync } from "node:fs"
-
 import { isQuorateError, withErrorMessage } from "#base/errors"
 import { isQuorateExecutable, PROGRAM_OPTION } from "#system/child-program"
-import { readFileTokens, refreshFile, type TokenFields } from "#refresh-once/cli"
+import { type TokenFields, validTokens } from "#refresh-once/cli"
 import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { parseNameValueOptions, readInput, readSecret, clientSecretFromText } from "../../input.ts"
@@ -45,7 +43,7 @@ export async function refresh(
   const fields = { ...fieldsIn(options.field), at }
   const clientSecret = await secretOf(options.clientSecretFile, clientId, signal)
   const rejected = await rejectedOf(options.rejected, signal)
-  const tokens = await refreshFile<Record<string, unknown>>(file, {
+  const tokens = await validTokens(file, {
     allowHttp: options.allowHttp,
     clientId,
     fields,
@@ -64,23 +62,22 @@ export async function refresh(
     if (!isQuorateError(error) || error.hint === undefined) throw error
     throw withErrorMessage(error, error.message, withFlags(error.hint))
   })
-  const read = readFileTokens(JSON.stringify(tokens), statSync(file).mtimeMs, { ...fields, at: "" })
-  const { accessToken = "", endsAtMs: expiresAt = null, lacksZone, tokenType } = read ?? {}
+  const { accessToken, endsAtMs: expiresAt, lacksIssueTime, lacksZone, tokenType } = tokens
   noteIfTokenIsInside(output, rejected, accessToken)
   if (expiresAt === null)
     output.note(
       "the file has no expiry time, so its token is only refreshed with --rejected or --force",
     )
-  if (read?.lacksIssueTime === true)
+  if (lacksIssueTime)
     output.note("the file has no issue time, so expires_in counts from its modification time")
-  if (lacksZone === true && fields.time === undefined && new Date().getTimezoneOffset() !== 0)
+  if (lacksZone && fields.time === undefined && new Date().getTimezoneOffset() !== 0)
     output.note(
       "the file's expiry has no time zone and was read as UTC; for local time, add --field time=local",
     )
   output.answer(
     {
       access_token: accessToken,
-      token_type: tokenType ?? "Bearer",
+      token_type: tokenType,
       expires_at: expiresAt === null ? null : Math.floor(expiresAt / 1_000),
     },
     header ? `Authorization: ${tokenType} ${accessToken}` : accessToken,
