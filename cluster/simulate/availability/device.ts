@@ -5,6 +5,7 @@
 
 import type { KnownProvider } from "../../../src/core/oauth/provider.ts"
 import type { TokenResponse } from "../../../src/core/oauth/types.ts"
+import type { Clock } from "../../../src/core/ports/clock.ts"
 import type {
   CommandArgument,
   CommandName,
@@ -15,6 +16,7 @@ import type {
   CoordinatorEvent,
   Coordinator,
 } from "../../../src/core/ports/coordinator.ts"
+import { AskNotes } from "../../../src/core/refresh/ask-notes.ts"
 import type { RefreshPolicyOptions } from "../../../src/core/refresh/planner/refresh-policy.ts"
 import type { ClusterCoordinatorOptions } from "../../../src/member/coordinator.ts"
 import type { LoginRequests } from "../../../src/session/features/login/authorize.ts"
@@ -82,6 +84,8 @@ export class Device {
   readonly #options: DeviceOptions
   readonly #processes: Processes
   #application: Application | null = null
+  /** The content of the profile's file `asked`. */
+  #asked: string | null = null
   #bootedAtMs = 0
   /** How far the wall clock was set since the machine's start, in ms. */
   #jumpedMs = 0
@@ -93,7 +97,7 @@ export class Device {
     this.name = nameOf(options.member)
     this.#processes = new Processes({
       ...options,
-      adapt: (given) => options.adapt(this, given),
+      adapt: (given) => options.adapt(this, { ...given, askNotes: this.#askNotes(given.clock) }),
       newClock: () => this.#newClock(),
       awaitsResult: () => (this.#application?.shared.openCommands ?? 0) > 0,
       disconnect: () => this.#application?.shared.disconnect(),
@@ -133,6 +137,7 @@ export class Device {
       shared,
       standbyStore: (given) => this.store.withOptions(given),
       clock,
+      askNotes: this.#askNotes(clock),
       hasNetwork: () => this.hasNetwork,
       log: null,
       provider: null,
@@ -213,6 +218,10 @@ export class Device {
     const { clock, fallback } = this.application
     const template = await fallback.standbyTemplate()
     await fallback.createStandby({ tokens, issuedAtMs: clock.wallMs(), isOwn: true }, template)
+  }
+
+  #askNotes(clock: Clock): AskNotes {
+    return new AskNotes({ read: () => this.#asked, write: (text) => (this.#asked = text) }, clock)
   }
 
   #newClock(): MemberClock {

@@ -7,6 +7,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http"
 
 import { tryOrNull } from "#base/errors"
+import { pendingAsk } from "#plugin/handover"
 import { etagOf } from "#remote"
 import type { Token } from "#api/types"
 import { admit, type AccessControlContext, isProblem } from "./access.ts"
@@ -48,6 +49,7 @@ function cachedTokenFor(
   const service = isProblem(permit) ? null : services.ownFor(permit)
   // Without a valid token, `peekToken` would start a refresh that `getToken` might hold back.
   if (service === null || service.tokens.current === null) return null
+  if (pendingAsk(service.session) !== null) return null
   return { token: service.session.peekToken(), tokens: service.tokens }
 }
 

@@ -7,6 +7,7 @@ import {
 import { refreshesWithoutQuorum } from "../../core/status/fail-fast.ts"
 import { keepAliveDuring } from "../../io/machine/keep-alive.ts"
 import { effectiveReplayPolicy } from "../features/provider/replay-policy.ts"
+import { AskFirst, type AskFirstParts } from "../features/tokens/ask-first.ts"
 import { ClusterSession, type SessionDependencies } from "./session.ts"
 import { StandbySwitch } from "../features/standby/coordinator.ts"
 import type { StandbyOptions } from "../features/standby/login.ts"
@@ -17,10 +18,13 @@ export type StandbyStoreFactory = (options: StandbyPolicy) => StandbyOptions["st
 
 interface DeviceParts
   extends
-    Omit<SessionDependencies, "coordinator">,
+    Omit<SessionDependencies, "askFirst" | "coordinator">,
+    Pick<AskFirstParts, "hasStorageChanged">,
     Pick<StandbyOptions, "hasNetwork" | "log" | "shared"> {
   readonly options: RefreshPolicyOptions
   readonly standbyStore: StandbyStoreFactory
+  /** Without them, the session never asks the other devices. */
+  readonly askNotes: AskFirstParts["askNotes"] | undefined
 }
 
 type Assembly = Readonly<{ session: ClusterSession; fallback: StandbySwitch }>
@@ -36,7 +40,8 @@ export async function assembleSession({ options, ...parts }: DeviceParts): Promi
   try {
     await keepAliveDuring(fallback.start())
     const own = { coordinator: fallback.coordinator, fallback, refreshesWithoutQuorum: canRefresh }
-    return { session: new ClusterSession({ ...parts, ...own }), fallback }
+    const askFirst = parts.askNotes && new AskFirst({ ...parts, askNotes: parts.askNotes })
+    return { session: new ClusterSession({ ...parts, ...own, askFirst }), fallback }
   } catch (error) {
     await fallback.close()
     throw error

@@ -23,6 +23,8 @@ export interface LoginFacts extends Pick<
 export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => Promise<void>
 
 export interface SessionHandover {
+  /** What to wait for before handing out a token that `getToken` didn't just return, if anything. */
+  pendingAsk(): Promise<void> | null
   /** See `Administration.catchUp`. */
   readNews(): Promise<void>
   /**

@@ -247,8 +247,12 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     await this.#currentOrNext()
   }
 
-  async catchUp(): Promise<void> {
-    await this.#current?.catchUp()
+  async catchUp(asksQuorum = false): Promise<void> {
+    if (!asksQuorum) return this.#current?.catchUp()
+    const coordinator = await this.#currentOrNext().catch(() => null)
+    await coordinator?.catchUp(true)
+    // The primary process was a command that has ended first.
+    if (coordinator !== null && !this.#isCurrent(coordinator)) await this.catchUp(true)
   }
 
   async confirmState(failFast?: boolean): Promise<boolean> {

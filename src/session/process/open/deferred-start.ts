@@ -38,6 +38,8 @@ export class DeferredStart implements LateStart {
   #mark: string
   #running: Promise<void> | null = null
   #isOver = false
+  /** The delay of the planned start. */
+  #delayMs = Infinity
   #cancelTimer: () => void = () => {}
 
   constructor(options: DeferredStartOptions) {
@@ -64,6 +66,7 @@ export class DeferredStart implements LateStart {
     if (this.#isOver || this.#running !== null) return
     const { clock, hasPeers } = this.#options
     this.#cancelTimer()
+    this.#delayMs = ms
     const cancel = clock.timer(clock.nowMs() + ms, () => void this.pending())
     const waiting = Promise.withResolvers<void>()
     if (hasPeers) void keepAliveDuring(waiting.promise)
@@ -83,6 +86,13 @@ export class DeferredStart implements LateStart {
 
   isAtRest(): boolean {
     return this.#options.hasRecord && !this.#isOver && this.checkStore()
+  }
+
+  /** Postpones the start until `work` has ended. Returns null if the member is needed anyway. */
+  withoutMember<T>(work: () => Promise<T>): Promise<T> | null {
+    if (!this.isAtRest() || this.#running !== null || this.#delayMs === 0) return null
+    this.#cancelTimer()
+    return work().finally(() => this.#delayMs > 0 && this.beginIn(REST_MS))
   }
 
   /** Returns the session for the application, whose commands wait for the start. */
@@ -133,6 +143,7 @@ export class DeferredStart implements LateStart {
       loginOrKeepAccessToken: delayed("loginOrKeepAccessToken"),
       logout: delayed("logout"),
       peekToken: direct("peekToken"),
+      pendingAsk: direct("pendingAsk"),
       readNews: delayed("readNews"),
       recover: delayed("recover"),
       removeMember: delayed("removeMember"),

@@ -43,6 +43,8 @@ export interface SavedKeys {
 export interface Access {
   readonly keys: () => readonly BucketKeys[]
   readonly sshCommand: string | undefined
+  /** See `GitStorageOptions`. */
+  readonly connectSeconds?: number
 }
 
 interface Saved {
@@ -62,7 +64,7 @@ export function mailboxName(inviter: string): string {
 /** Returns a function that opens one object. Its `variables` are added to git's environment. */
 export function objectsOf(
   url: string,
-  { keys, sshCommand }: Access,
+  { keys, ...git }: Access,
   log: Log | null | undefined,
   closing: AbortSignal,
 ): (name: string, variables?: NodeJS.ProcessEnv) => WitnessStorage {
@@ -74,7 +76,7 @@ export function objectsOf(
   return (name, variables) => {
     const object = isBucket(url)
       ? s3Storage(url, name, deadline, keys)
-      : gitStorage(url, name, deadline, { closing, sshCommand, variables })
+      : gitStorage(url, name, deadline, { ...git, closing, variables })
     return { ...object, ...withRateLimitRetries(withCallLog(object, log), closing) }
   }
 }

@@ -1,0 +1,120 @@
+/**
+ * Holds a session's callers until its device has heard from the others, or has tried to, within the
+ * last five minutes. `member/asks.ts` does the asking.
+ */
+
+import { pause, withTimeoutOrNull } from "../../../core/base/wait.ts"
+import type { Clock } from "../../../core/ports/clock.ts"
+import type { Coordinator } from "../../../core/ports/coordinator.ts"
+import {
+  ageMs,
+  ASK_EVERY_MS,
+  ASK_MS,
+  type AskNotes,
+  type Moment,
+  momentOf,
+} from "../../../core/refresh/ask-notes.ts"
+
+/** A session that has been in use for this long asks this much earlier, in the background, in ms. */
+const AHEAD_MS = 60_000
+/** How often a session looks whether another process's attempt has ended, in ms. */
+const POLL_MS = 25
+
+export interface AskFirstParts {
+  readonly clock: Clock
+  readonly shared: Pick<Coordinator, "catchUp" | "status">
+  readonly askNotes: AskNotes
+  /** See `LateStart`. */
+  readonly start?: { pending(): Promise<void> | null } | undefined
+  /**
+   * Reads the storage witness without a member, or returns null if that would prove nothing.
+   * Resolves with true if the object has changed. Never rejects.
+   */
+  readonly hasStorageChanged?: (() => Promise<boolean> | null) | undefined
+}
+
+export class AskFirst {
+  readonly #parts: AskFirstParts
+  /** Until then, a call reads no file. */
+  #quiet: { readonly from: Moment; readonly ms: number } | null = null
+  #firstUseMs: number | null = null
+  #asking: Promise<void> | null = null
+  #isClosed = false
+
+  constructor(parts: AskFirstParts) {
+    this.#parts = parts
+  }
+
+  /** Returns what a caller has to wait for before it gets a token, if anything. Never rejects. */
+  pending(): Promise<void> | null {
+    const leftMs = this.#leftMs()
+    if (leftMs <= 0) return this.#ask(true)
+    if (leftMs <= AHEAD_MS) this.#askInBackground()
+    return null
+  }
+
+  /** For a call that can't wait. */
+  used(): void {
+    if (this.#leftMs() <= AHEAD_MS) this.#askInBackground()
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  #leftMs(): number {
+    const { askNotes, clock, shared } = this.#parts
+    if (this.#quiet !== null && ageMs(this.#quiet.from, clock) < this.#quiet.ms) return Infinity
+    this.#firstUseMs ??= clock.uptimeMs()
+    const isOnlyVoter = (): boolean =>
+      shared.status().members.every(({ role, self }) => self || role !== "voter")
+    const last = askNotes.last()
+    const leftMs = last?.leftMs ?? (isOnlyVoter() ? ASK_EVERY_MS : 0)
+    // Another process may end a hold.
+    this.#quietFor(Math.min(leftMs - AHEAD_MS, AHEAD_MS))
+    return last?.isHeld === true ? Infinity : leftMs
+  }
+
+  #quietFor(ms: number): void {
+    this.#quiet = { from: momentOf(this.#parts.clock), ms }
+  }
+
+  /** A short command would end before the response. */
+  #askInBackground(): void {
+    if (this.#parts.clock.uptimeMs() >= (this.#firstUseMs ?? Infinity) + AHEAD_MS)
+      void this.#ask(false)
+  }
+
+  #ask(isAwaited: boolean): Promise<void> {
+    return (this.#asking ??= this.#askInTime(isAwaited).finally(() => (this.#asking = null)))
+  }
+
+  async #askInTime(isAwaited: boolean): Promise<void> {
+    const { askNotes, clock } = this.#parts
+    const isBehind = (): boolean => askNotes.last()?.state === "behind"
+    const attempt = this.#attempt(isAwaited).catch(() => {})
+    const hasEnded = (await withTimeoutOrNull(clock, ASK_MS, attempt)) !== null
+    if (!hasEnded && isBehind()) await withTimeoutOrNull(clock, ASK_MS, attempt)
+    if (this.#isClosed) return
+    const last = askNotes.last()
+    // The member notes its result, unless it is slow, or the primary process doesn't respond.
+    if (last !== null && last.state !== "behind" && last.leftMs <= AHEAD_MS) askNotes.save("done")
+    // This also limits the attempts if the note can't be written.
+    this.#quietFor(isBehind() ? ASK_MS : AHEAD_MS)
+  }
+
+  async #attempt(isAwaited: boolean): Promise<void> {
+    const { askNotes, clock, hasStorageChanged, shared, start } = this.#parts
+    let last = askNotes.last()
+    for (; last?.state === "open" && !this.#isClosed; last = askNotes.last())
+      await pause(clock, POLL_MS)
+    if (this.#isClosed || (last?.leftMs ?? 0) > (isAwaited ? 0 : AHEAD_MS)) return
+    // Saved first, so that commands that are interrupted don't each open a connection.
+    if (isAwaited && last?.state !== "behind") askNotes.save("open")
+    const hasChanged = await hasStorageChanged?.()
+    if (hasChanged != null) askNotes.save(hasChanged ? "behind" : "done")
+    if (hasChanged === false) return
+    await start?.pending()
+    await shared.catchUp(true)
+  }
+}

@@ -1,0 +1,180 @@
+// @module-tag long
+
+// Paired profiles with real storages, whose commands ask before they use the login.
+
+import { execFile, execFileSync } from "node:child_process"
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { fileURLToPath } from "node:url"
+import { promisify } from "node:util"
+
+import { beforeEach, describe, expect, test, vi } from "vitest"
+
+import { momentOf } from "../../../../src/core/refresh/ask-notes.ts"
+import type { Session, SessionOptions } from "../../../../src/index.ts"
+import { systemClock } from "../../../../src/io/machine/clock.ts"
+import { PrimaryElection } from "../../../../src/session/process/election/primary-election.ts"
+import { DeferredStart } from "../../../../src/session/process/open/deferred-start.ts"
+import { profileAskNotes } from "../../../../src/session/profile/state/asked.ts"
+import { readStoredLogin } from "../../../../src/session/profile/state/cached-token.ts"
+import { startBucket } from "../../../helpers/bucket.ts"
+import { directory, loggedIn, login, open, server } from "../../profiles.ts"
+
+const CLI = fileURLToPath(new URL("../../../../packages/cli/src/entry.ts", import.meta.url))
+const listen = ["127.0.0.1:0"]
+const PATIENT = { timeout: 30_000 }
+
+let starts = (): number => 0
+beforeEach(() => {
+  const take = vi.spyOn(PrimaryElection.prototype, "take")
+  starts = () => take.mock.calls.length
+  // However slow the machine is, no member starts by itself.
+  vi.spyOn(DeferredStart.prototype, "beginIn").mockImplementation(() => {})
+  return () => void vi.restoreAllMocks()
+})
+
+/** Makes the profile's last attempt ten minutes old. */
+function pause(profile: string): void {
+  const now = momentOf(systemClock)
+  profileAskNotes(profile).save("done", { ...now, wallMs: now.wallMs - 600_000 })
+}
+
+/** Two closed profiles. The second has applied everything that the storage has. */
+async function paired(storage: SessionOptions["cluster"] = {}) {
+  const cluster = { listen, ...storage }
+  const as = await server({ accessTokenTtlSeconds: 86_400 })
+  const desk = await loggedIn(as, { cluster })
+  const profile = directory()
+  const invitation = await desk.session.invite()
+  const joined = await open({ profile, ticket: invitation.ticket, cluster })
+  await invitation.completed()
+  await joined.getToken()
+  await joined.close()
+  await desk.session.close()
+  const run = async <T>(use: (session: Session) => Promise<T>, on = profile): Promise<T> => {
+    const session = await open({ profile: on, cluster, waitForMember: undefined })
+    return use(session).finally(() => session.close())
+  }
+  const hasWitness = cluster.witnessStorage !== undefined
+  await vi.waitUntil(async () => (await run((one) => one.catchUp())) || !hasWitness, PATIENT)
+  pause(profile)
+  const epoch = (): Promise<number> => run(async (session) => (await session.getToken()).epoch)
+  const switchAccount = (): Promise<string> => run((session) => login(as, session), desk.profile)
+  return { as, desk: desk.profile, epoch, profile, run, switchAccount }
+}
+
+describe("with a bucket", () => {
+  async function withBucket() {
+    const bucket = await startBucket()
+    const witnessKeys = { accessKeyId: bucket.keyId, secretAccessKey: "secret" }
+    const pair = await paired({ witnessStorage: bucket.url, witnessKeys })
+    bucket.methods.length = 0
+    return { ...pair, bucket }
+  }
+
+  test("commands after a pause share one request, and start no member", async () => {
+    const { bucket, epoch, run } = await withBucket()
+    const before = starts()
+
+    await Promise.all([run((session) => session.ensureLogin()), epoch(), epoch()])
+    await epoch()
+
+    expect(bucket.methods).toEqual(["GET"])
+    expect(starts()).toBe(before)
+  })
+
+  test("a changed object brings the new login, also to `quorate token`", async () => {
+    const { epoch, profile, switchAccount } = await withBucket()
+    const print = async (...options: string[]): Promise<{ epoch: number }> => {
+      const args = [CLI, "token", "--json", "--profile", profile, ...options]
+      return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout)
+    }
+    // On a busy machine, a call may give up before the member has started.
+    await switchAccount()
+    await expect.poll(epoch, PATIENT).toBe(2)
+
+    await switchAccount()
+    pause(profile)
+    expect(await print("--cached-only")).toMatchObject({ epoch: 2 })
+    await expect.poll(() => print(), { timeout: 60_000 }).toMatchObject({ epoch: 3 })
+  })
+
+  test("after a denial, no process asks", async () => {
+    const { bucket, epoch, profile } = await withBucket()
+    bucket.keyId = "another"
+
+    expect(await epoch()).toBe(1)
+    pause(profile)
+    expect(await epoch()).toBe(1)
+
+    expect(bucket.methods).toEqual(["GET"])
+    expect(profileAskNotes(profile).last()?.leftMs).toBeGreaterThan(3_000_000)
+    expect((await readStoredLogin(profile)).mustAsk).toBe(false)
+  })
+})
+
+describe.runIf(process.platform !== "win32")("with git over SSH", () => {
+  async function withGit() {
+    const [programs, repository] = [directory(), directory()]
+    const [ssh, calls, trouble] = ["ssh", "calls", "trouble"].map((name) => join(programs, name))
+    execFileSync("git", ["init", "--quiet", "--bare", repository])
+    const script = `#!/bin/sh
+for last; do :; done
+case "$last" in git-*) ;; *) exit 0;; esac
+echo "$QUORATE_WITNESS_GIT" >> ${calls}
+[ -f ${trouble} ] && . ${trouble}
+exec sh -c "$last"
+`
+    writeFileSync(ssh!, script, { mode: 0o700 })
+    const pair = await paired({
+      witnessStorage: `git@localhost:${repository}`,
+      witnessSshCommand: ssh,
+    })
+    rmSync(calls!)
+    const fail = (shell: string): void => writeFileSync(trouble!, shell)
+    return { ...pair, calls: () => readFileSync(calls!, "utf8"), fail }
+  }
+
+  test("an outage counts for five minutes, and a silent agent for an hour", async () => {
+    const { calls, epoch, fail, profile } = await withGit()
+    const before = starts()
+    const last = () => profileAskNotes(profile).last()
+
+    fail("echo 'ssh: connect to host localhost port 22: Network is unreachable' >&2; exit 255")
+    expect([await epoch(), await epoch()]).toEqual([1, 1])
+    expect(calls()).toBe("1\n")
+    expect(last()).toMatchObject({ state: "done", isHeld: false })
+
+    pause(profile)
+    fail("exec sleep 30")
+    const session = await open({ profile, waitForMember: undefined })
+    expect((await session.getToken()).epoch).toBe(1)
+    await expect.poll(last, PATIENT).toMatchObject({ isHeld: true })
+    expect(starts()).toBe(before)
+  })
+})
+
+test("without a witness, only the device without the vote asks, also through another process", async () => {
+  const { desk, profile, run } = await paired()
+  expect((await readStoredLogin(profile)).mustAsk).toBe(true)
+  expect(existsSync(join(desk, "asked"))).toBe(false)
+  await open({ profile, cluster: { listen }, waitForMember: true })
+  pause(profile)
+
+  await run((client) => client.getToken())
+
+  await expect.poll(async () => (await readStoredLogin(profile)).mustAsk, PATIENT).toBe(false)
+})
+
+test("a program that the witness's git has started doesn't ask", async () => {
+  const { epoch, profile } = await paired()
+  const before = starts()
+  vi.stubEnv("QUORATE_WITNESS_GIT", "1")
+  try {
+    expect((await readStoredLogin(profile)).mustAsk).toBe(false)
+    expect(await epoch()).toBe(1)
+    expect(starts()).toBe(before)
+  } finally {
+    vi.unstubAllEnvs()
+  }
+})

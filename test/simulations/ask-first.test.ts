@@ -1,0 +1,217 @@
+// Invariant 14: a device asks the others before it uses a login that it hasn't checked lately.
+
+import { describe, expect, test } from "vitest"
+
+import type { Device } from "../../cluster/simulate/availability/device.ts"
+import { liveDay } from "../../cluster/simulate/days/live-day.ts"
+import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
+import { SshSilence, StorageError } from "../../src/core/ports/witness-storage.ts"
+import type { Capability } from "../../src/core/refresh/types.ts"
+import type { GetTokenOptions } from "../../src/session/contracts/types.ts"
+
+const MINUTE_MS = 60_000
+const PAUSE_MS = 6 * MINUTE_MS
+
+/** Running devices whose token needs no refresh during a test. */
+async function household({
+  hasStorageWitness = true,
+  areApart = hasStorageWitness,
+  invited = ["full"],
+}: { hasStorageWitness?: boolean; areApart?: boolean; invited?: readonly Capability[] } = {}) {
+  const traffic = { messages: 0 }
+  const watch = { ...IGNORE_ALL, message: () => void (traffic.messages += 1) }
+  const lifetimeSeconds = 7 * 86_400
+  const home = await Scenario.withDevices({ invited, hasStorageWitness, lifetimeSeconds, watch })
+  const [desk, laptop] = [home.device(0), home.device(1)]
+  if (areApart) laptop.place = "away"
+  home.connect()
+  await home.runFor(PAUSE_MS)
+  const call = async (device: Device, options?: GetTokenOptions) => {
+    const startMs = home.nowMs
+    const { epoch } = await home.getToken(device, options)
+    return { epoch, waitedMs: home.nowMs - startMs }
+  }
+  const restart = async (device: Device): Promise<void> => {
+    device.exit()
+    await home.finish(device.start())
+    home.connect()
+  }
+  return { call, desk, home, laptop, restart, storage: home.world.storage!, traffic }
+}
+
+test.each([
+  "m0 logs in, five minutes pass, m1 needs a token",
+  "m0 logs out, five minutes pass, m1 ensures a login",
+  "clocks count sleep, m1 sleeps, m0 logs in, five minutes pass, m1 needs a token",
+  "three computers, no storage, m2 sleeps, m0 logs in, five minutes pass, m2 needs a token",
+])("the judge accepts the day: %s", async (steps) => {
+  expect((await liveDay(steps.split(", "))).violation).toBeNull()
+})
+
+describe("the first call after a pause gets the new login", () => {
+  test("on a device that leads only its copy of the witness", async () => {
+    const { call, desk, home, laptop } = await household()
+    const [leader, other] = desk.status().role === "leader" ? [desk, laptop] : [laptop, desk]
+    await home.login(other)
+    await home.runFor(PAUSE_MS)
+
+    expect(leader.status()).toMatchObject({ role: "leader", epoch: 1 })
+    expect(await call(leader)).toMatchObject({ epoch: 2 })
+  })
+
+  test("on a device whose connection to its peer has died silently", async () => {
+    const { call, desk, home, laptop } = await household({ areApart: false })
+    home.world.network.setFaults({ silent: true })
+    laptop.place = "away"
+    home.connect()
+    await home.login(laptop)
+    await home.runFor(PAUSE_MS)
+
+    expect(home.isConnected(desk, laptop)).toBe(true)
+    expect(await call(desk)).toMatchObject({ epoch: 2 })
+  })
+
+  test("on a read-only device whose only peer has missed it too", async () => {
+    const { call, home, laptop } = await household({ invited: ["full", "owner-only"] })
+    await home.login(laptop)
+    await home.runFor(PAUSE_MS)
+
+    expect(await call(home.device(2))).toMatchObject({ epoch: 2 })
+  })
+
+  test("on a device that has just started, without a witness", async () => {
+    const { call, desk, home, laptop } = await household({ hasStorageWitness: false })
+    laptop.exit()
+    await home.login(desk)
+    await home.runFor(PAUSE_MS)
+    await home.finish(laptop.start())
+
+    expect(await call(laptop)).toMatchObject({ epoch: 2 })
+  })
+})
+
+test("an attempt that has shown entries counts only once they are applied", async () => {
+  const { call, desk, home, laptop, storage } = await household({ areApart: false })
+  laptop.exit()
+  await home.login(desk)
+  laptop.place = "away"
+  await home.runFor(PAUSE_MS)
+  // The storage follows the desk, so the laptop gets the entries only after an election.
+  storage.refusal = (kind) => (kind === "write" ? new StorageError("unavailable") : null)
+  await home.finish(laptop.start())
+  home.connect()
+
+  const first = await call(laptop)
+  await home.runFor(MINUTE_MS)
+  storage.refusal = () => null
+
+  expect(first.epoch).toBe(1)
+  expect(first.waitedMs).toBeLessThanOrEqual(10_000)
+  expect(await call(laptop)).toMatchObject({ epoch: 2 })
+})
+
+test.each([
+  ["stay open", false],
+  ["run short commands", true],
+])("two devices that %s write nothing in a day of asking", { tags: "long" }, async (_, exits) => {
+  const { call, desk, home, laptop, restart, storage } = await household()
+  const round = async (): Promise<void> => {
+    for (const device of [desk, laptop]) {
+      if (exits) await restart(device)
+      await call(device)
+    }
+    await home.runFor(10 * MINUTE_MS)
+  }
+  // The witness leads from the first change on that a device makes alone.
+  storage.callMs = 100
+  await home.login(laptop)
+  await round()
+  const before = { ...storage.counts }
+
+  for (let rounds = 0; rounds < 144; rounds += 1) await round()
+
+  expect(storage.counts.writes).toBe(before.writes)
+  expect(storage.counts.reads).toBe(before.reads + 2 * 144)
+})
+
+test("a storage that hangs delays one call in five minutes, by five seconds", async () => {
+  const { call, home, laptop, restart, storage } = await household()
+  storage.callMs = 20_000
+
+  expect(await call(laptop)).toEqual({ epoch: 1, waitedMs: 5_000 })
+  await home.runFor(4 * MINUTE_MS)
+  await restart(laptop)
+  expect(await call(laptop)).toEqual({ epoch: 1, waitedMs: 0 })
+  await home.runFor(PAUSE_MS)
+  expect(await call(laptop, { timeoutMs: 1_000 })).toEqual({ epoch: 1, waitedMs: 500 })
+})
+
+test("without a witness, the voter never waits, and the other device once", async () => {
+  const { call, desk, home, laptop } = await household({ hasStorageWitness: false, areApart: true })
+
+  expect((await call(desk)).waitedMs).toBe(0)
+  expect((await call(laptop)).waitedMs).toBe(2_000)
+  await home.runFor(4 * MINUTE_MS)
+  expect((await call(laptop)).waitedMs).toBe(0)
+})
+
+test.each([
+  ["a denial", new StorageError("denied"), HOUR_MS],
+  ["an SSH agent that awaits approval", new SshSilence("no output"), HOUR_MS],
+  ["a Retry-After", new StorageError("unavailable", "429", 20 * MINUTE_MS), 20 * MINUTE_MS],
+])("after %s, the storage gets its pause", async (_, error, holdMs) => {
+  const { call, home, laptop, storage } = await household()
+  storage.refusal = () => error
+  await call(laptop)
+  const { reads } = storage.counts
+
+  await home.runFor(holdMs - MINUTE_MS)
+  expect((await call(laptop)).waitedMs).toBe(0)
+  await home.runFor(10_000)
+  expect(storage.counts.reads).toBe(reads)
+  await home.runFor(MINUTE_MS)
+  await call(laptop)
+  expect(storage.counts.reads).toBe(reads + 1)
+})
+
+test("connected devices read no storage, and wait for one round trip", async () => {
+  const { call, desk, laptop, storage } = await household({ areApart: false })
+  const before = { ...storage.counts }
+
+  for (const device of [desk, laptop]) expect((await call(device)).waitedMs).toBeLessThan(100)
+
+  expect(storage.counts).toEqual(before)
+})
+
+test("a session in continuous use never waits, and an unused one sends nothing", async () => {
+  const { call, desk, home, laptop, storage, traffic } = await household()
+  await call(laptop)
+  await home.login(desk)
+
+  const calls = []
+  for (let count = 0; count < 40; count += 1) {
+    await home.runFor(30_000)
+    calls.push(await call(laptop))
+  }
+  await home.runFor(MINUTE_MS)
+  const before = [storage.counts.reads, traffic.messages]
+  await home.runFor(6 * HOUR_MS)
+
+  expect(calls.filter(({ waitedMs }) => waitedMs > 0)).toEqual([])
+  expect(calls.slice(9).filter(({ epoch }) => epoch !== 2)).toEqual([])
+  expect([storage.counts.reads, traffic.messages]).toEqual(before)
+})
+
+test("`peekToken` and the cached-only mode never wait, but peeking leads to the new login", async () => {
+  const { call, desk, home, laptop } = await household()
+  const { session } = laptop.application
+  await home.login(desk)
+  await home.runFor(PAUSE_MS)
+
+  expect(await call(laptop, { mode: "cached-only" })).toEqual({ epoch: 1, waitedMs: 0 })
+  expect(session.peekToken().epoch).toBe(1)
+  await home.runFor(MINUTE_MS)
+  session.peekToken()
+  await home.until("it has the new login", () => laptop.status().epoch === 2)
+})
