@@ -3,7 +3,6 @@
 import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { SshSilence, StorageError } from "../../src/core/ports/witness-storage.ts"
@@ -39,15 +38,6 @@ async function household({
   }
   return { call, desk, home, laptop, restart, storage: home.world.storage!, traffic }
 }
-
-test.each([
-  "m0 logs in, five minutes pass, m1 needs a token",
-  "m0 logs out, five minutes pass, m1 ensures a login",
-  "clocks count sleep, m1 sleeps, m0 logs in, five minutes pass, m1 needs a token",
-  "three computers, no storage, m2 sleeps, m0 logs in, five minutes pass, m2 needs a token",
-])("the judge accepts the day: %s", async (steps) => {
-  expect((await liveDay(steps.split(", "))).violation).toBeNull()
-})
 
 describe("the first call after a pause gets the new login", () => {
   test("on a device that leads only its copy of the witness", async () => {

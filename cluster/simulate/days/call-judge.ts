@@ -4,7 +4,8 @@
  *
  * 4. A caller has a token within 15 s of its last excuse. The token has the expiry that it states,
  *    meets the call's options, and wasn't replaced before the call. An error is one that an excuse
- *    allows, and comes by its deadline.
+ *    allows, and comes by its deadline. Even a cached token is of no login that was replaced or
+ *    logged out five minutes ago, if the device has had a quorum in reach since (invariant 14).
  * 5. The same goes for a command's error, and its success is true. A login works. A logout is
  *    committed once its device has a quorum, and no device refreshes that login afterwards. A
  *    revocation is confirmed if the server took the newest token, and only then. A removed device
@@ -39,6 +40,8 @@ const ATTEMPT_MS = 3_000
 /** The rate limit can't count a refresh that isn't committed, so this delay follows each one. */
 const UNCOUNTED_REFRESH_MS = 12_000
 const REQUESTS_PER_MINUTE_MAX = 12
+/** For this long after it has asked the others, a device may use the login that it knows. */
+const UNCHECKED_MS = 300_000
 
 /** A stretch of time on one device, with every excuse that it had in it. */
 export interface Period {
@@ -102,6 +105,12 @@ export class CallJudge {
   /** The refresh tokens whose revocation was reported as unconfirmed. */
   readonly #unconfirmed: string[] = []
   readonly #served = new Set<string>()
+  /** The newest refresh token at the last update. */
+  #newest: string | null = null
+  /** When a new login or a logout was committed over each login, at the latest. */
+  readonly #replacedAtMs = new Map<object, number>()
+  /** When each device last ran without a quorum in reach. */
+  readonly #cutOffAtMs = new Map<string, number>()
 
   constructor(judge: Judge, facts: Facts) {
     this.#judge = judge
@@ -113,6 +122,7 @@ export class CallJudge {
   update(): void {
     const facts = this.#facts
     this.obstacles.update()
+    this.#noteReplacedLogin()
     const histories = facts.devices().map((device) => this.historyOf(device))
     for (const period of [...histories, ...this.#calls]) {
       this.#noteAttempt(period)
@@ -121,8 +131,26 @@ export class CallJudge {
         period.excuses.add(excuse)
         period.excusedAtMs = facts.nowMs()
         this.#excusedAtMs.set(period.device, facts.nowMs())
+        if (excuse === NO_QUORUM) this.#cutOffAtMs.set(period.device, facts.nowMs())
       }
     }
+  }
+
+  #noteReplacedLogin(): void {
+    const [judge, before] = [this.#judge, this.#newest]
+    this.#newest = judge.newest()
+    if (before === null || this.#replacedAtMs.has(judge.loginOf(before))) return
+    if (judge.ageOf(before) === "of another login" || this.obstacles.isLoggedOut(before))
+      this.#replacedAtMs.set(judge.loginOf(before), this.#facts.nowMs())
+  }
+
+  /** Rule 4, for a call that began at `startMs` and has handed out or accepted this token. */
+  usedLogin(device: string, refreshToken: string, startMs: number): string | null {
+    const replacedAtMs = this.#replacedAtMs.get(this.#judge.loginOf(refreshToken)) ?? Infinity
+    const knowableMs = Math.max(replacedAtMs, this.#cutOffAtMs.get(device) ?? -Infinity)
+    if (startMs <= knowableMs + UNCHECKED_MS + PROMPT_MS) return null
+    const minutes = Math.round((startMs - replacedAtMs) / 60_000)
+    return `rule 4: ${device} uses ${refreshToken}, whose login was replaced ${minutes} min ago`
   }
 
   #noteAttempt(period: Period): void {
@@ -251,7 +279,7 @@ export class CallJudge {
       },
       served: (token: Served) => {
         const { isUnmet, refreshToken } = token
-        // A cached token may be old, because an idle device sends nothing.
+        // A cached token may be old, because a device asks only every five minutes.
         const isCached = this.#end(call) === 0 && wish.rejected === undefined
         if (this.#removed.get(device)?.has(refreshToken) === false)
           return `rule 5: ${device} gets the token of ${refreshToken}, issued after its removal`
@@ -272,7 +300,7 @@ export class CallJudge {
             ? `which ${working} had replaced`
             : this.#flawOf(token, wish, isOld && !wasInFlight, call.excuses)
         return flaw === null
-          ? this.#late(call)
+          ? (this.usedLogin(device, refreshToken, call.startMs) ?? this.#late(call))
           : `rule 4: ${device} gets the token of ${refreshToken}, ${flaw}`
       },
     })

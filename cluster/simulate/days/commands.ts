@@ -70,6 +70,7 @@ export async function logIn(day: OrdinaryDay, device: Device): Promise<void> {
 export async function ensureLogin(day: OrdinaryDay, device: Device): Promise<void> {
   const { application, name } = device
   const page = openLoginPage(day, device, () => day.report(day.statuses.asksForLogin(name)))
+  const startMs = day.home.nowMs
   const { code } = await give(day, device, "ensureLogin", () =>
     application.session.ensureLogin(LOGIN),
   )
@@ -79,6 +80,7 @@ export async function ensureLogin(day: OrdinaryDay, device: Device): Promise<voi
   if (page.authorized !== null) day.report(day.calls.loggedIn(name, page.authorized, served))
   else if (day.excuses(device).includes(LOGGED_OUT))
     day.report(`rule 5: ensureLogin succeeds on ${name}, which is logged out`)
+  else if (day.judge.issued().has(served)) day.report(day.calls.usedLogin(name, served, startMs))
 }
 
 /** The login fails at the server. Whatever worked before is still owed afterwards. */

@@ -91,6 +91,14 @@ export function searchesOf(depth: number): readonly Search[] {
         failing(["sleeps", "shuts down"], "two hours pass, m1 accepts the last risk"),
       ),
     ),
+    // The previous login's token is still valid, so only asking reveals the change.
+    ...["", "clocks count sleep, m1 sleeps, ", "three computers, no storage, m1 shuts down, "].map(
+      (start) =>
+        search(`${start}${SEVERAL_GRANTS}`, [
+          "m0 logs in, five minutes pass, m1 needs a token",
+          "m0 logs out, five minutes pass, m1 ensures a login",
+        ]),
+    ),
     // If the probes succeed, the early resends are used up, and a committer waits for the next.
     search(`HEAD works, ${SEVERAL_GRANTS}, two hours pass, m0 meets a 502, ${SLOWER}`, [
       "m0 quits and stops its committer",
