@@ -122,3 +122,30 @@ test(
     expect(desktop.pages()).toHaveLength(1)
   },
 )
+
+test(
+  "a client whose resource is rejected at a refresh is told the command and the options",
+  { tags: "long" },
+  async () => {
+    const remote = await remoteServer()
+    const desktop = new Desktop()
+    const client = desktop.client(remote)
+    say(client, initialize)
+    await visit(await desktop.page())
+    await client.prints(/"id":1,"result":/)
+    say(client, call)
+    await client.prints(/"id":2,"result":/)
+
+    remote.refuse(remote.calls[0] ?? "")
+    remote.as.knobs.turnAway = {
+      status: 400,
+      error: "invalid_target",
+      remaining: 99,
+      retryAfter: null,
+    }
+    say(client, { ...call, id: 3 })
+
+    await client.prints(/"id":3,.*run: quorate mcp login .*--disable-resource-parameter/)
+    expect(desktop.pages()).toHaveLength(1)
+  },
+)
