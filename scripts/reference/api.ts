@@ -29,7 +29,8 @@ const TASKS: Readonly<Record<string, string>> = {
     TokenTarget TargetSession requestHeaders RequestLine`,
   Logins: `session.login session.catchUp session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
     TokenResponse LogoutOptions LoginEnd`,
-  Status: `describeStage StageDescription StageAction ClusterStatus Stage MemberStatus IfClosed
+  Status: `describeStage describeDevices session.perform StageDescription DeviceDescription StageAction
+    PerformOptions ClusterStatus Stage MemberStatus IfClosed
     SessionEvent AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
     Reason`,
   "Custom pairing": `session.leaveTicket session.admitMember joinCluster JoinClusterOptions JoinStep Joined

@@ -1,8 +1,12 @@
 import { expect, test } from "vitest"
 
 import { STORAGE_WITNESS_KEY } from "../../../src/core/refresh/state/member-id.ts"
-import { describeDevices } from "../../../src/core/status/describe.ts"
-import { type ClusterStatus, type MemberStatus, stageTexts } from "../../../src/index.ts"
+import {
+  type ClusterStatus,
+  describeDevices,
+  type MemberStatus,
+  stageTexts,
+} from "../../../src/index.ts"
 import { INITIAL_CLUSTER_STATUS } from "../../../src/io/wire/status-fields.ts"
 
 const NOON = new Date(2026, 4, 4, 12, 1).getTime()

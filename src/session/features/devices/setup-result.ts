@@ -3,6 +3,7 @@
 import { publicKeyFromMemberId } from "../../../core/refresh/state/member-id.ts"
 import { statusOfNewcomer, whenAlone } from "../../../core/status/alone.ts"
 import { adviceOf } from "../../../core/status/describe.ts"
+import { describeRemoval } from "../../../core/status/describe-actions.ts"
 import { type OwnTexts, stageTexts } from "../../../core/status/texts.ts"
 import type { ClusterStatus, InvitationEnd, Joiner } from "../../contracts/types.ts"
 
@@ -23,10 +24,11 @@ export function setupResult(
     refreshesWithoutQuorum,
   })
   const [first] = precautions
-  return {
-    type: "joined",
-    joiner,
-    worksAlone: getsTokens,
-    ...(first !== undefined && { advice: adviceOf(there, first, stageTexts("en", texts)) }),
-  }
+  const result = { type: "joined", joiner, worksAlone: getsTokens } as const
+  if (first === undefined) return result
+  // A vote and a standby login are for the new device, so the inviter can only remove.
+  const { actions: _, ...advice } = adviceOf(there, first, stageTexts("en", texts))
+  if (first.type !== "remove-replaced") return { ...result, advice }
+  const removal = describeRemoval(first.ids, status, stageTexts("en", texts))
+  return { ...result, advice: { ...advice, actions: [{ ...removal, unprompted: true }] } }
 }

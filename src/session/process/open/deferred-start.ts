@@ -144,6 +144,7 @@ export class DeferredStart implements LateStart {
       logout: delayed("logout"),
       peekToken: direct("peekToken"),
       pendingAsk: direct("pendingAsk"),
+      perform: delayed("perform"),
       readNews: delayed("readNews"),
       recover: delayed("recover"),
       removeMember: delayed("removeMember"),
