@@ -1,10 +1,9 @@
 import { expect, test } from "vitest"
 
-import { Account, type AccountOptions } from "../examples/desktop/account.ts"
 import { hintFor, type Seen } from "../examples/desktop/slint/demo/guide.ts"
 import { historyAfter } from "../examples/desktop/token-view.ts"
-import { type View, viewOf, type ViewInput } from "../examples/desktop/view.ts"
-import type { ClusterStatus, Session } from "../src/index.ts"
+import { taskOf, type View, viewOf, type ViewInput } from "../examples/desktop/view.ts"
+import type { ClusterStatus } from "../src/index.ts"
 import { INITIAL_CLUSTER_STATUS } from "../src/io/wire/status-fields.ts"
 
 const NAMES = ["Laptop", "Desktop", "Studio"]
@@ -25,7 +24,7 @@ const READY: ClusterStatus = {
   irreplaceable: [],
   members: NAMES.map((name) => ({ ...MEMBER, id: name, name, self: name === "Studio" })),
 }
-const IDLE = { task: null, code: null, call: null, error: null }
+const IDLE = { running: null, task: null, code: null, call: null, error: null }
 
 function view(changes: Partial<ClusterStatus>, question: ViewInput["question"] = null): View {
   const status = { ...READY, ...changes }
@@ -35,19 +34,17 @@ function view(changes: Partial<ClusterStatus>, question: ViewInput["question"] =
 }
 
 test("the desktop example offers a takeover only while it is advised, and states its risk", () => {
-  const [early, advised] = [false, true].map((takeoverAdvised) =>
-    view(
-      { stage: "connecting", cause: "in_doubt", takeoverAdvised },
-      { task: "take-over", value: "" },
-    ),
-  )
+  const [early, advised] = [false, true].map((takeoverAdvised) => {
+    const status = { ...READY, stage: "connecting", cause: "in_doubt", takeoverAdvised } as const
+    return view(status, taskOf("take-over", "", { ...IDLE, status }))
+  })
 
   expect(early).toMatchObject({ banner: { buttons: [{ action: "login" }] }, dialog: { title: "" } })
   expect(advised).toMatchObject({
-    banner: { buttons: [{ action: "login" }, { action: "ask-take-over" }] },
+    banner: { buttons: [{ action: "login" }, { action: "take-over" }] },
     dialog: {
       text: expect.stringContaining("logs all your devices out"),
-      button: { action: "take-over" },
+      button: { action: "confirm" },
     },
   })
 })
@@ -79,13 +76,4 @@ test.each<[Partial<ClusterStatus>, string, string]>([
   )
 
   expect(hintFor(devices).title).toBe(title)
-})
-
-test("a recovery that has to be made elsewhere names that device", async () => {
-  const account = new Account({} as AccountOptions, () => {})
-  const recover = async () => ({ type: "elsewhere", best: "Laptop" })
-  account.session = { recover, status: () => READY } as unknown as Session
-  account.run("recover")
-  await expect.poll(() => account.state.task).toBe(null)
-  expect(account.state.error?.text).toBe("Recover on Laptop instead, because it has newer data.")
 })

@@ -3,41 +3,30 @@
  * An empty text or label means that the element is hidden.
  */
 
-import { type ClusterStatus, describeStage, type StageAction } from "quorate"
+import {
+  type ClusterStatus,
+  describeDevices,
+  describeStage,
+  type DeviceDescription,
+  type StageAction,
+  type StageDescription,
+} from "quorate"
 
 import type { AccountState, Task } from "./account.ts"
 import { type TokenHistory, type TokenView, tokenViewOf } from "./token-view.ts"
 
-const TASKS = [
-  "open",
-  "login",
-  "standby-login",
-  "invite",
-  "join",
-  "remove",
-  "logout",
-  "take-over",
-  "recover",
-  "retry",
-] as const satisfies readonly Task[]
-
-/** `ask-TASK` opens the dialog that precedes the task. */
-export type Action = Task | `ask-${Task}` | "call" | "cancel"
-export const ACTIONS: readonly Action[] = [
-  ...TASKS.flatMap((task) => [task, `ask-${task}` as const]),
-  "call",
-  "cancel",
-]
 export type Tone = "good" | "busy" | "warning" | "bad" | "off"
 
-export interface Question {
-  readonly task: Task
-  readonly value: string
-}
+/** The last API call, with its HTTP status or the reason why there was no response. */
+export type Call =
+  | { readonly atMs: number; readonly outcome: number | StageDescription }
+  | "waiting"
+  | null
 
 export interface Button {
   readonly label: string
-  readonly action: Action
+  /** The name of a task, or `call`, `confirm` or `cancel`. */
+  readonly action: string
   readonly value: string
 }
 
@@ -79,12 +68,13 @@ export interface View {
 export interface ViewInput extends AccountState {
   readonly device: string
   /** The task that the user is being asked about. */
-  readonly question: Question | null
+  readonly question: Task | null
+  readonly call: Call
   readonly history: TokenHistory | null
   readonly nowMs: number
 }
 
-const button = (label: string, action: Action, value = ""): Button => ({ label, action, value })
+const button = (label: string, action: string, value = ""): Button => ({ label, action, value })
 const NO_BUTTON = button("", "cancel")
 const card = (tone: Tone, title: string, text = "", press = NO_BUTTON): Card => ({
   tone,
@@ -108,7 +98,7 @@ export function viewOf(input: ViewInput): View {
     banner: bannerOf(input),
     token: tokenViewOf(status, history, nowMs),
     call: callOf(input),
-    devices: status?.members.map((member) => deviceOf(member, status)) ?? [],
+    devices: status === null ? [] : describeDevices(status).map(deviceOf),
     advice: adviceOf(status),
     dialog: dialogOf(input),
   }
@@ -117,7 +107,7 @@ export function viewOf(input: ViewInput): View {
 /** The welcome page shows a title even while the stage is silent. */
 const TEXTS = { titles: { ready: "Logged in", retrying: "Starting…" } }
 
-function bannerOf({ status, task }: ViewInput): Banner {
+function bannerOf({ running, status }: ViewInput): Banner {
   if (status === null) {
     const starting = {
       shown: true,
@@ -127,22 +117,39 @@ function bannerOf({ status, task }: ViewInput): Banner {
       buttons: [],
     } as const
     const buttons = [button("Try again", "open")]
-    return task === null
+    return running === null
       ? { ...starting, tone: "bad", title: "Your login can't be opened", buttons }
       : starting
   }
   const { actions, silent, text, title } = describeStage(status, TEXTS)
   const shown = !silent || status.stopsAt !== undefined
-  return { shown, tone: "warning", title, text, buttons: actions.flatMap(buttonOf) }
+  return { shown, tone: "warning", title, text, buttons: actions.map(buttonOf) }
 }
 
-/** Skips an action that this application doesn't have. */
-function buttonOf({ label, members = [], type, warning }: StageAction): readonly Button[] {
-  const task = TASKS.find((one) => one === type)
-  if (task === undefined) return []
-  const asksFirst = warning !== undefined || task === "join"
-  return [button(label, asksFirst ? `ask-${task}` : task, members.join(" "))]
+function buttonOf({ label, members = [], type }: StageAction): Button {
+  return button(label, type, members.join(" "))
 }
+
+/** The task of a button. A window can only choose among those that it was given. */
+export function taskOf(
+  action: string,
+  value: string,
+  { error, status }: AccountState,
+): Task | undefined {
+  if (action === "open" || action === "invite" || action === "sign-out") return action
+  const stage = status && describeStage(status)
+  return [error, stage, stage?.advice, ...(status === null ? [] : describeDevices(status))]
+    .flatMap((description) => description?.actions ?? [])
+    .find((one) => one.type === action && buttonOf(one).value === value)
+}
+
+export function asksFirst(task: Task): boolean {
+  if (typeof task === "string") return task === "sign-out"
+  return task.warning !== undefined || task.type === "join"
+}
+
+type TaskName = Extract<Task, string> | StageAction["type"]
+export const nameOf = (task: Task): TaskName => (typeof task === "string" ? task : task.type)
 
 function callOf({ call }: ViewInput): Card {
   const again = button("Call the API", "call")
@@ -155,22 +162,14 @@ function callOf({ call }: ViewInput): Card {
     : card("bad", `Failed at ${time}`, outcome.text, again)
 }
 
-function deviceOf(
-  { connected, id, name, self }: ClusterStatus["members"][number],
-  { holder, quorum, standby }: ClusterStatus,
-): Card {
-  // A removal needs a quorum.
-  const remove = self || !quorum ? NO_BUTTON : button("Remove", "ask-remove", id)
-  if (!self && !connected) return card("off", name, "Offline", remove)
-  // Without the others, this device can't know who is refreshing the shared login.
-  if (holder === id && quorum && standby !== "active")
-    return card("busy", name, "Refreshing the login…", remove)
-  return card("good", name, self ? "This device" : "Online", remove)
+function deviceOf({ actions, name, state, text }: DeviceDescription): Card {
+  const tone = state === "connected" ? "good" : state === "away" ? "off" : "busy"
+  return card(tone, name, text, actions.map(buttonOf)[0])
 }
 
 function adviceOf(status: ClusterStatus | null): Card {
   const advice = status === null ? undefined : describeStage(status).advice
-  const [press = NO_BUTTON] = advice?.actions?.flatMap(buttonOf) ?? []
+  const [press = NO_BUTTON] = advice?.actions?.map(buttonOf) ?? []
   if (advice?.button === "standby-login")
     return card("off", "Standby login", "For when the others are off", {
       ...press,
@@ -183,53 +182,42 @@ function adviceOf(status: ClusterStatus | null): Card {
   return card("off", "")
 }
 
-function dialogOf({ code, error, question, status, task }: ViewInput): Dialog {
-  if (error !== null) return dialog(card("bad", error.title, error.text), "Close")
+function dialogOf({ code, error, question, running, status }: ViewInput): Dialog {
+  if (question !== null) return questionOf(question, status)
+  if (error !== null)
+    return dialog(card("bad", error.title, error.text, error.actions.map(buttonOf)[0]), "Close")
   if (code !== null) {
     const text = "On the other device, choose “Join with a code” and enter this one."
     return { ...dialog(card("good", "Add a device", text), "Cancel"), code }
   }
-  if (task !== null && task !== "open") return WHILE_RUNNING[task]
-  if (question === null || status === null) return dialog(card("off", ""), "")
-  return questionOf(question, status)
+  if (running === null || running === "open") return dialog(card("off", ""), "")
+  return WHILE_RUNNING[nameOf(running)] ?? dialog(card("busy", "One moment…"), "")
 }
 
 const IN_BROWSER = dialog(
   card("busy", "Continue in your browser", "The login page has opened there."),
   "Cancel",
 )
-const WHILE_RUNNING: Readonly<Record<Exclude<Task, "open">, Dialog>> = {
+/** The tasks that can be cancelled. */
+const WHILE_RUNNING: Readonly<Partial<Record<TaskName, Dialog>>> = {
   login: IN_BROWSER,
   "standby-login": IN_BROWSER,
   invite: dialog(card("busy", "Creating a code…"), "Cancel"),
   join: dialog(card("busy", "Joining…", "Keep the other device open."), "Cancel"),
-  remove: dialog(card("busy", "Removing the device…"), ""),
-  logout: dialog(card("busy", "Logging out…"), ""),
   retry: dialog(card("busy", "Trying again…"), "Cancel"),
-  recover: dialog(card("busy", "Recovering…"), ""),
-  "take-over": dialog(card("busy", "Taking over…"), ""),
 }
 
-function questionOf({ task, value }: Question, status: ClusterStatus): Dialog {
+function questionOf(task: Task, status: ClusterStatus | null): Dialog {
   const ask = (tone: Tone, title: string, text: string, label: string): Dialog =>
-    dialog(card(tone, title, text, button(label, task, value)), "Cancel")
-  if (task === "join") {
-    const text = "On a device that is logged in, choose “Add a device” to get a code."
-    return { ...ask("good", "Join with a code", text, "Join"), field: "XXXX-XXXX-XXXX-XXXX" }
+    dialog(card(tone, title, text, button(label, "confirm")), "Cancel")
+  if (typeof task === "string")
+    return ask("bad", "Sign out?", "Your other devices stay logged in.", "Sign out this device")
+  const { label, members = [], type, warning } = task
+  if (type === "join") {
+    const text = warning ?? "On a device that is logged in, choose “Add a device” to get a code."
+    return { ...ask("good", label, text, "Join"), field: "XXXX-XXXX-XXXX-XXXX" }
   }
-  if (task === "logout")
-    return ask("bad", "Log out?", "This logs you out on all your devices.", "Log out everywhere")
-  if (task === "remove") {
-    const names = status.members.flatMap(({ id, name }) =>
-      value.split(" ").includes(id) ? [name] : [],
-    )
-    const title = `Remove ${names.join(" and ") || "this device"}?`
-    return ask("bad", title, "It will no longer share your login.", "Remove device")
-  }
-  // The dialog closes if the risk is no longer worth taking.
-  const { actions, advice } = describeStage(status)
-  const offered = [...actions, ...(advice?.actions ?? [])].find(({ type }) => type === task)
-  return offered === undefined
-    ? dialog(card("off", ""), "")
-    : ask("warning", `${offered.label}?`, offered.warning ?? "", "Continue")
+  if (type !== "remove") return ask("warning", `${label}?`, warning ?? "", "Continue")
+  const names = status?.members.filter(({ id }) => members.includes(id)).map(({ name }) => name)
+  return ask("bad", `Remove ${names?.join(" and ") || "it"}?`, warning ?? "", "Remove device")
 }

@@ -72,8 +72,9 @@ class Provider implements vscode.AuthenticationProvider {
   async getSessions(): Promise<vscode.AuthenticationSession[]> {
     try {
       const session = await this.#session()
-      const { accessToken, epoch, scope } = await session.getToken()
-      const account = { id: "example", label: "Example" }
+      const { accessToken, epoch, scope, subject } = await session.getToken()
+      // VS Code remembers for each account which extensions may use it.
+      const account = { id: subject ?? "example", label: session.status().account ?? "Example" }
       return [{ id: String(epoch), accessToken, account, scopes: scope?.split(" ") ?? [] }]
     } catch (error) {
       // VS Code then asks the user whether to log in.
@@ -173,7 +174,6 @@ const open = (url: string): Thenable<boolean> => vscode.env.openExternal(vscode.
 
 /** Makes an error whose message can be shown to the user. */
 function forPerson(error: unknown): Error {
-  const { action, detail, title } = describeError(error)
-  const reason = detail === null ? title : `${title}: ${detail}`
-  return new Error(action === null ? reason : `${reason}. ${action}`, { cause: error })
+  const { text, title } = describeError(error)
+  return new Error(text === "" ? title : `${title}. ${text}`, { cause: error })
 }

@@ -18,7 +18,6 @@ import {
 import { safeStorageKey } from "quorate/electron"
 
 import { present } from "../presenter.ts"
-import { ACTIONS } from "../view.ts"
 import { useSystemProxy } from "./system-proxy.mjs"
 
 /** The default is the test server that the README starts. */
@@ -61,7 +60,7 @@ async function start() {
     },
   )
   ipcMain.on("act", (_, action, value) => {
-    if (ACTIONS.includes(action) && typeof value === "string") act(action, value)
+    if (typeof action === "string" && typeof value === "string") act(action, value)
   })
   // The user may reload the page.
   window.webContents.on("did-finish-load", redraw)

@@ -37,7 +37,7 @@ function drawBanner({ buttons, shown, text, title, tone }, page) {
   write(find("p", banner), text)
   resize(list, buttons.length, () => document.createElement("button"))
   for (const [index, button] of buttons.entries()) drawButton(list.children[index], button)
-  list.firstElementChild?.classList.toggle("primary", buttons[0].action !== "ask-recover")
+  list.firstElementChild?.classList.toggle("primary", buttons[0].action !== "recover")
 }
 
 function drawToken({ countdown, left, origin, text, title, tone }) {
@@ -75,7 +75,7 @@ function drawDialog({ button, cancel, code, field: placeholder, text, title, ton
   if (!dialog.open) dialog.showModal()
 }
 
-find("#logout").onclick = () => account.act("ask-logout", "")
+find("#sign-out").onclick = () => account.act("sign-out", "")
 find("#invite").onclick = () => account.act("invite", "")
 find("#cancel").onclick = () => account.act("cancel", "")
 dialog.oncancel = (event) => {

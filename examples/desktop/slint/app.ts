@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from "node:util"
 
 import { present, type Presenter } from "../presenter.ts"
-import type { View } from "../view.ts"
+import { nameOf, type View } from "../view.ts"
 import type { FromApp, Settings, ToApp } from "./demo/device.ts"
 import { createWindow } from "./toolkit.ts"
 
@@ -39,13 +39,18 @@ const { account, act } = present(
     if (isDeepStrictEqual(drawn, [view, account.state])) return
     drawn = [view, account.state]
     main.view = view
-    tellDemo({ state: { ...account.state, refreshedBy: history?.refreshedBy ?? null } })
+    const { running, ...state } = account.state
+    const [task, refreshedBy] = [running && nameOf(running), history?.refreshedBy ?? null]
+    tellDemo({ state: { ...state, task, refreshedBy } })
   },
 )
 main.act = act
 main.window.logicalPosition = position
 
-process.on("message", ({ task, value }: ToApp) => act(task, value))
+process.on("message", ({ task, value }: ToApp) => {
+  act(task)
+  if (task === "join") act("confirm", value)
+})
 for (const end of ["disconnect", "SIGINT"]) process.on(end, () => main.window.hide())
 
 // Stands in for an application's background work, because an unused login isn't refreshed. The

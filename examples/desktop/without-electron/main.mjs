@@ -2,7 +2,7 @@
  * Runs the Electron application unchanged, but without Electron. The user logs in, and the laptop
  * sleeps and wakes up. Then the application is killed in the middle of a refresh, the machine shuts
  * down in the middle of another, and the application is updated.
- * Finally the user creates a standby login.
+ * Finally the user signs out.
  */
 
 import { existsSync } from "node:fs"
@@ -74,11 +74,11 @@ await show(async ({ claim, profile: data, server }) => {
     await third.shows("Logged in")
     claim("the new version is logged in without another request", server.counters().posts === 3)
 
-    // The window shows this button only if there are other devices, but it works at any time.
-    third.clicks("standby-login")
-    await visit(await third.opens())
-    const { epoch } = await waitForStatus(profile, ({ standby }) => standby === "ready")
-    claim("the button creates a standby login, and keeps the shared one", epoch === 1)
+    third.clicks("sign-out")
+    third.clicks("confirm")
+    const { banner } = await third.shows("Signed out")
+    const offered = banner.buttons.map(({ action }) => action).join()
+    claim("after a sign-out, the window offers a login and a join", offered === "login,join")
     third.does({ quit: true })
     await third.ended
     claim("quorate's own processes opened no window", desktop.windows() === 4)

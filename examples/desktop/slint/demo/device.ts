@@ -9,7 +9,7 @@ import { join } from "node:path"
 import type { ProviderOptions } from "quorate"
 
 import { visit } from "../../../../test/process/cli/person.ts"
-import type { AccountState, Task } from "../../account.ts"
+import type { AccountState } from "../../account.ts"
 
 export interface Settings {
   readonly name: string
@@ -19,12 +19,16 @@ export interface Settings {
   readonly position: { readonly x: number; readonly y: number }
 }
 
-export interface AppState extends AccountState {
+export interface AppState extends Omit<AccountState, "running"> {
+  /** The name of the task in progress. */
+  readonly task: string | null
   /** The name of the device that brought the token. */
   readonly refreshedBy: string | null
 }
 
 export type FromApp = { readonly url: string } | { readonly state: AppState }
+
+type Task = "login" | "invite" | "join"
 
 export interface ToApp {
   readonly task: Task
