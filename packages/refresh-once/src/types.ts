@@ -9,7 +9,7 @@ export type AnyFetch = (input: never, init: never) => Promise<Response>
 export interface RefreshOnceOptions {
   /**
    * The directory that stores the server's responses for other processes. All processes that share
-   * a login must use the same one. A local tool that refreshes inside incoming HTTP requests must
+   * a login must use the same one. A local tool that refreshes inside incoming HTTP requests should
    * name it. A web server needs `store` instead.
    *
    * @defaultValue `refresh-once` in the user's state directory
@@ -18,8 +18,8 @@ export interface RefreshOnceOptions {
   /**
    * Whether a separate process sends each refresh, so that the response is stored even if this
    * process is killed. `true` uses that process even if you pass your own `fetch`, which then sends
-   * no refreshes. Set it if a tracer wraps the global `fetch`. An executable that embeds Node must pass a command that runs JavaScript from its
-   * standard input, such as `["node", "-"]`.
+   * no refreshes. That suits a tracer that wraps the global `fetch`. An executable that embeds Node
+   * must pass a command that runs JavaScript from its standard input, such as `["node", "-"]`.
    *
    * @defaultValue a separate process, unless `fetch` or its connections aren't Node's own
    */
