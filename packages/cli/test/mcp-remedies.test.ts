@@ -7,7 +7,7 @@ import { remedyFor, withFolderRemedy } from "../src/commands/mcp/remedies.ts"
 test.runIf(process.platform === "linux")(
   "a home on a network drive is told which variable moves the logins",
   () => {
-    const error = sharedFolderError("/home/me/x", { type: "network", name: "NFS" })
+    const error = sharedFolderError("/net/x", { type: "network", name: "NFS" })
 
     expect(remedyFor(error)).toMatch(/XDG_STATE_HOME.*MCP client's configuration/)
     expect(withFolderRemedy(error)).toMatchObject({ hint: remedyFor(error) })

@@ -34,8 +34,8 @@ export function withFolderRemedy(error: unknown): unknown {
   return remedy === null ? error : withErrorMessage(error, error.message, remedy)
 }
 
-function folderRemedy({ code, hint }: QuorateError): string | null {
-  if (code !== "STORE_UNUSABLE" || hint?.startsWith("Choose ") !== true) return null
+function folderRemedy({ problem }: QuorateError): string | null {
+  if (problem !== "shared_folder") return null
   const variable = FOLDER_VARIABLES[process.platform] ?? "XDG_STATE_HOME"
   return `Set the environment variable ${variable} to the absolute path of a directory on a local disk, ${IN_BOTH_PLACES}`
 }
