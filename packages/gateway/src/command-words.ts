@@ -24,6 +24,7 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   "setWitnessStorage(url, { vote: true })": "`quorate witness URL --vote`",
   "removeMember()": "`quorate remove`",
   "gateway.secret": "`quorate gateway secret NAME`",
+  discardLogin: "--discard-login",
   holderIsGone: "--holder-is-gone",
   compromised: "--compromised",
   profile: "--profile",

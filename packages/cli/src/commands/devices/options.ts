@@ -48,6 +48,10 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
     .option("--name <name>", "device name shown to other devices (default: the hostname)")
     .option("--key <place>", "where to store the profile's encryption key; see init")
     .option("--yes", "use the storage that the ticket names, without asking")
+    .option(
+      "--discard-login",
+      "give up this device's own login for the ticket's, without revoking it",
+    )
     .addHelpText("after", JOIN_EXAMPLE)
     .action(lazyCommandAction(context, () => import("./join.ts"), "join"))
   program

@@ -28,6 +28,10 @@ export function addUpAndDown(program: Command, context: () => Context): void {
     .option("--name <name>", "device name shown to other devices (default: the hostname)")
     .option("--key <place>", "where to store the profile's encryption key; see init")
     .option("--yes", "don't prompt, and set quorate to start automatically")
+    .option(
+      "--discard-login",
+      "give up this device's own login for the ticket's, without revoking it",
+    )
     // Only `quorate up` itself uses it.
     .addOption(new Option("--background").hideHelp())
     .addHelpText("after", UP_EXAMPLE)
