@@ -80,6 +80,20 @@ describe.runIf(isPosix).each([
     expect(await text(run().stdout)).toBe(`200 ${REFUSED} 200 ${REFUSED}\n`)
   })
 
+  test("the application's own handler keeps the decision", async ({ skip }) => {
+    skip(!isInstalled, "the npm registry is not reached")
+    const program = `process.once("SIGTERM", () => console.log("handled")); await refresh()`
+    const { as, rotated, run } = await started(program, { delayAfterCommitMs: Infinity })
+    const child = run()
+    await rotated(1)
+
+    child.kill("SIGTERM")
+    await once(child.stdout, "data")
+    as.knobs.delayAfterCommitMs = 0
+
+    expect(await once(child, "exit")).toEqual([0, null])
+  })
+
   test.for(["SIGINT", "SIGTERM"] as const)("%s loses no login", async (signal, { skip }) => {
     skip(!isInstalled, "the npm registry is not reached")
     const knobs = { delayAfterCommitMs: Infinity }

@@ -84,15 +84,22 @@ describe.runIf(isPosix)("a signal during a refresh", () => {
     expect(await ended()).toEqual(["SIGINT", ""])
   })
 
-  test("is left to the application's handler, which is alone", async () => {
-    const handler = `process.on("SIGTERM", () => { console.log(process.listenerCount("SIGTERM")); process.stdin.destroy() })`
-    const { child, ended, respond } = await refreshing(IN_FOLDER, handler)
+  test.for(["before", "during"])(
+    "is left to a handler that was added %s the refresh",
+    async (when) => {
+      const handler = `process.on("SIGTERM", () => { console.log(process.listenerCount("SIGTERM")); process.stdin.destroy() })`
+      const { child, ended, respond } = await refreshing(
+        IN_FOLDER,
+        when === "before" ? handler : "",
+      )
 
-    child.kill("SIGTERM")
-    respond()
+      child.stdin.write(`${when === "during" ? handler : ""}; process.kill(process.pid, "SIGTERM")`)
+      await once(child.stdout, "readable")
+      respond()
 
-    expect(await ended()).toEqual([0, "1"])
-  })
+      expect(await ended()).toEqual([0, "1"])
+    },
+  )
 
   test("doesn't stop the later refreshes of PID 1, which ignores it", async ({ skip }) => {
     skip(spawnSync(AS_PID_1[0], [...AS_PID_1.slice(1), "true"]).status !== 0, "needs unshare")
