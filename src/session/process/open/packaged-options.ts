@@ -29,13 +29,14 @@ import { CATCHING_UP_MS, waitUntil } from "../../features/status/wait-for-status
 import type { Session, SessionOptions } from "../../contracts/types.ts"
 
 /**
- * Returns the options to open a profile with. Where `key` is required, it only says where a new key
- * goes, because the application's users may have their keys in different places.
+ * Checks the place of a new profile and of its key, and returns the options to open it with. Where
+ * `key` is required, it only says where a new key goes, because the application's users may have
+ * their keys in different places.
  *
  * @param mayCreate whether the call would create the profile if it didn't exist.
  * @throws QuorateError `INVALID_OPTIONS`.
  */
-export function withKeyChoice<T extends Pick<SessionOptions, "profile" | "key">>(
+export function packagedOptions<T extends Pick<SessionOptions, "profile" | "key">>(
   options: T,
   mayCreate: boolean,
 ): T {
