@@ -3,7 +3,7 @@
 // Paired profiles with real storages, whose commands ask before they use the login.
 
 import { execFile, execFileSync } from "node:child_process"
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
@@ -177,4 +177,15 @@ test("a program that the witness's git has started doesn't ask", async () => {
   } finally {
     vi.unstubAllEnvs()
   }
+})
+
+test("a process that can't write the note doesn't ask", async () => {
+  const { epoch, profile } = await paired()
+  const before = starts()
+  // Unlike a file's mode, this also stops root.
+  rmSync(join(profile, "asked"))
+  mkdirSync(join(profile, "asked"))
+
+  expect(await epoch()).toBe(1)
+  expect(starts()).toBe(before)
 })
