@@ -19,6 +19,8 @@ export interface ProfileChange {
   readonly step: "prepare" | "join" | "found"
   /** True if the user has agreed to lose the login of an only device. */
   readonly discardsLogin: boolean
+  /** True if the storage has shut the device out. It then counts as an only device. */
+  readonly isCutOff?: boolean | undefined
   /** The store's whole content afterwards. Empty for `prepare`. */
   readonly blobs: readonly NamedBlob[]
 }

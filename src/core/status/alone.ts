@@ -77,10 +77,10 @@ export function takesTurns(status: AdviceStatus): boolean {
  * True if the storage no longer serves this device, and no other device is there to tell it why. It
  * was probably removed, or has missed a recovery. So it may give its state up, and join again.
  */
-export function isCutOff(status: AdviceStatus): boolean {
-  const isShutOut = ["unreadable", "device_behind"].includes(status.storageWitness ?? "")
+export function isShutOut(status: AdviceStatus): boolean {
+  const isRefused = ["unreadable", "device_behind"].includes(status.storageWitness ?? "")
   const isBehind = status.storageWitness !== undefined && isRestored(status)
-  return (isShutOut || isBehind) && !otherDevices(status).some(({ connected }) => connected)
+  return (isRefused || isBehind) && !otherDevices(status).some(({ connected }) => connected)
 }
 
 /** True between the steps in which a device gets or loses its vote beside the storage witness. */

@@ -77,6 +77,8 @@ export interface StageTexts {
   readonly discardLabel?: string
   /** The warning of that action. */
   readonly discardWarning?: string
+  /** Replaces it on a device that its storage witness no longer serves. */
+  readonly rejoinWarning?: string
   /** Follows the warning of `remove` if the device has begun a refresh. It must state the risk. */
   readonly holderWarning?: string
   /** The line below a device's name, for each of its states. */

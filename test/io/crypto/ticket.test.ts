@@ -5,6 +5,7 @@ import { expect, test } from "vitest"
 
 import { memberKeyOf } from "../../../src/io/crypto/member-key.ts"
 import { parseTicket, type Ticket, ticketKey, ticketText } from "../../../src/io/crypto/ticket.ts"
+import { urlForTicket } from "../../../src/io/wire/options/witness-url.ts"
 import { thrownBy } from "../../../cluster/simulate/suites/runner.ts"
 
 const address = fc.oneof(
@@ -120,4 +121,35 @@ test("a ticket with an incomplete address is rejected although its checksum fits
   const text = ticketText({ ...ONE, addresses: [...ONE.addresses, "/ip4"] })
 
   expect(thrownBy(() => parseTicket(text))).toBe("BAD_TICKET")
+})
+
+test.each([[[]], [ONE.addresses]])(
+  "a ticket that names a storage has version 2: %j",
+  (addresses) => {
+    const named = { ...ONE, addresses, storage: "git@example.com:me/quorate.git" }
+    const text = ticketText(named)
+
+    expect(text).toMatch(/^QUORATE2/)
+    expect(parseTicket(text)).toEqual(named)
+    expect(() => parseTicket(text.replace("QUORATE2", "QUORATE1"))).toThrow("damaged")
+  },
+)
+
+test.each([
+  ["git@example.com:me/q.git", "git@example.com:me/q.git"],
+  ["ssh://git@example.com:2222/q.git", "ssh://git@example.com:2222/q.git"],
+  ["https://TOKEN@example.com/q.git?token=TOKEN#TOKEN", "https://example.com/q.git"],
+  ["s3://bucket/q?region=auto", "s3://bucket/q?region=auto"],
+  ["s3://bucket/q?endpoint=https://example.com", "s3://bucket/q?endpoint=https://example.com"],
+  ["s3://bucket/q?endpoint=https://example.com/?token=TOKEN", null],
+  ["s3://bucket/q?endpoint=http://127.0.0.1:9000", null],
+  ["https://LOCALHOST/q.git", null],
+  ["git@localhost:q.git", null],
+  ["ssh://[::1]/q.git", null],
+  ["/srv/q.git", null],
+  ["file:///srv/q.git", null],
+  ["ext::true", null],
+  ["git@example.com:q\u202E.git", null],
+])("a ticket names the storage %s as %s", (url, named) => {
+  expect(urlForTicket(url)).toBe(named)
 })

@@ -29,7 +29,7 @@ export async function checkChange(
   change: ProfileChange,
 ): Promise<boolean> {
   if (isMade(directory, change)) return false
-  refuseIfInUse(directory, change.discardsLogin)
+  refuseIfInUse(directory, change.discardsLogin, change.isCutOff)
   await refuseIfNeeded(directory, key, change.discardsLogin)
   return true
 }
