@@ -41,6 +41,7 @@ export async function assembleSession({ options, ...parts }: DeviceParts): Promi
     await keepAliveDuring(fallback.start())
     const own = { coordinator: fallback.coordinator, fallback, refreshesWithoutQuorum: canRefresh }
     const askFirst = parts.askNotes && new AskFirst({ ...parts, askNotes: parts.askNotes })
+    parts.onStartOver?.(() => (fallback.startOver(), askFirst?.startOver()))
     return { session: new ClusterSession({ ...parts, ...own, askFirst }), fallback }
   } catch (error) {
     await fallback.close()

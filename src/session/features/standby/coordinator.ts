@@ -71,6 +71,8 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
   #stopWatching: (() => void) | null = null
   /** The update that is running, and those that wait for it. */
   readonly #updates: Update[] = []
+  /** True from {@link StandbySwitch.startOver} until the next member runs. */
+  #isBetweenClusters = false
   #isClosed = false
 
   constructor(options: StandbyOptions) {
@@ -101,6 +103,12 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
   async start(): Promise<void> {
     this.#standby.reload()
     await this.#standby.settled()
+    this.#update()
+  }
+
+  /** The profile gets another cluster. The standby login's files may not be deleted yet. */
+  startOver(): void {
+    this.#isBetweenClusters = true
     this.#update()
   }
 
@@ -292,7 +300,8 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
   #select(switchesNow: boolean): void {
     this.#standby.reload()
     const { binding } = this.#standby
-    if (binding === null) return this.#selector.clear()
+    this.#isBetweenClusters &&= this.#options.shared.status().members.length === 0
+    if (binding === null || this.#isBetweenClusters) return this.#selector.clear()
     if (!this.#options.isEnabled) return
     const status = this.#options.shared.status()
     if (this.#standby.isOpening(status)) return

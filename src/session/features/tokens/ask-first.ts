@@ -58,6 +58,11 @@ export class AskFirst {
     if (this.#leftMs() <= AHEAD_MS) this.#askInBackground()
   }
 
+  /** What was heard from the profile's old cluster says nothing about the new one. */
+  startOver(): void {
+    this.#quiet = null
+  }
+
   close(): void {
     this.#isClosed = true
   }

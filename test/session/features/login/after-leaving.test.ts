@@ -105,7 +105,12 @@ test("a device that another one has removed logs in only after it has left too",
   await soon(() => expect(laptop.status().cause).toBe("removed"))
 
   await expect(laptop.ensureLogin(asUser)).rejects.toMatchObject({ code: "NOT_A_MEMBER" })
-  await laptop.leave()
+  let title = ""
+  laptop.subscribe(
+    (event) => event.type === "status" && (title = describeStage(event.status).title),
+  )
+  await laptop.signOut()
+  await soon(() => expect(title).toBe("Signed out"))
   await laptop.ensureLogin(asUser)
 
   expect(laptop.status()).toMatchObject({ stage: "ready", epoch: 1 })
