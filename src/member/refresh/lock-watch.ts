@@ -10,14 +10,20 @@
  * This file delivers none of them. The planner does that, from the journal.
  *
  * A proposal whose outcome is unknown may be committed late, for example by a `git push` that has
- * outlived its process. It counts as decided once a later entry of this member has been applied.
+ * outlived its process. It counts as decided once a later entry of this member has been applied, or
+ * once the token has been replaced, because the log ignores a lock for an older one.
  */
 
 import type { Clock } from "../../core/ports/clock.ts"
 import { OWED_RESEND_MS, type Watchdog } from "../../core/ports/refresh-worker.ts"
 import type { ProposalEnd } from "../../core/raft/types.ts"
 import type { RefreshPlanner } from "../../core/refresh/planner/planner.ts"
-import type { ClockReadings, MemberId } from "../../core/refresh/types.ts"
+import {
+  type ClockReadings,
+  isOlder,
+  type MemberId,
+  type TokenVersion,
+} from "../../core/refresh/types.ts"
 import type { Proposals } from "../raft/proposals.ts"
 import { BARRIER } from "../../core/refresh/barrier.ts"
 import type { StateMachine } from "../state/state-machine.ts"
@@ -47,6 +53,8 @@ export class LockWatch {
    * The lock proposals that haven't ended, by name, with the value of `#unknown` at their start.
    */
   readonly #proposing = new Map<string, number>()
+  /** The newest token for which this run has proposed a lock. */
+  #newest: TokenVersion = { epoch: 0, generation: 0 }
   #awaitsBarrier = false
   #awaitsWorker = false
   #cancelTimer: () => void = () => {}
@@ -79,11 +87,12 @@ export class LockWatch {
   }
 
   /** Called before a refresh lock is proposed under this name. */
-  proposing(id: string): void {
+  proposing(id: string, token: TokenVersion): void {
     const { watchdog } = this.#options
     if (watchdog === undefined) return
     watchdog.arm()
     this.#proposing.set(id, this.#unknown)
+    if (isOlder(this.#newest, token)) this.#newest = token
   }
 
   proposalEnded(id: string, result: ProposalEnd): void {
@@ -115,6 +124,8 @@ export class LockWatch {
     const { planner, watchdog } = this.#options
     if (watchdog === undefined) return
     this.stop()
+    // This saves a barrier after each race for the storage witness that another device has won.
+    if (this.#decided >= this.#inherited && this.#isTokenReplaced()) this.#decide(this.#unknown)
     // A process that only looks at the login, such as `quorate status`, leaves no committer behind,
     // which would resend under that process's policy.
     const isResponsible = planner.isInUse || watchdog.limits !== undefined
@@ -135,6 +146,11 @@ export class LockWatch {
 
   stop(): void {
     this.#cancelTimer()
+  }
+
+  #isTokenReplaced(): boolean {
+    const { epoch, pair } = this.#options.stateMachine.state
+    return isOlder(this.#newest, { epoch, generation: pair?.generation ?? 0 })
   }
 
   #canTakeLock(): boolean {

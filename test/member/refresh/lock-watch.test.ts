@@ -2,6 +2,8 @@ import { expect, test } from "vitest"
 
 import { LockWatch, type LockWatchOptions } from "../../../src/member/refresh/lock-watch.ts"
 
+const TOKEN = { epoch: 1, generation: 1 }
+
 function watching(isArmed = false) {
   const watchdog = {
     isArmed,
@@ -17,7 +19,12 @@ function watching(isArmed = false) {
   }
   const timers: number[] = []
   const clock = { nowMs: () => 0, timer: (atMs: number) => (timers.push(atMs), () => {}) }
-  const state: { provider?: object; lock: object | null } = { lock: null }
+  const state = {
+    epoch: 1,
+    pair: TOKEN,
+    lock: null as object | null,
+    provider: undefined as object | undefined,
+  }
   /** Each function commits one barrier. */
   const barriers: (() => void)[] = []
   const proposals = { submit: () => new Promise<void>((commit) => barriers.push(commit)) }
@@ -46,7 +53,7 @@ test.for([null, { holder: "a", doubt: {} }])(
   "the watchdog is armed from the proposal until the lock is %j, and that costs no entry",
   (end) => {
     const { barriers, state, watch, watchdog } = watching()
-    watch.proposing("1")
+    watch.proposing("1", TOKEN)
     watch.update(true)
     expect(watchdog.isArmed).toBe(true)
     state.lock = { holder: "a", doubt: null }
@@ -63,8 +70,8 @@ test.for([null, { holder: "a", doubt: {} }])(
 
 test("only an entry that was proposed after a lock with an unknown outcome decides it", async () => {
   const { barriers, watch, watchdog } = watching()
-  watch.proposing("earlier")
-  watch.proposing("unknown")
+  watch.proposing("earlier", TOKEN)
+  watch.proposing("unknown", TOKEN)
   watch.proposalEnded("unknown", "unknown")
   watch.proposalEnded("earlier", "committed")
   watch.ownEntryApplied()
@@ -76,6 +83,20 @@ test("only an entry that was proposed after a lock with an unknown outcome decid
 
   await expect.poll(() => watchdog.isArmed).toBe(false)
 })
+
+test.for([false, true])(
+  "a newer token decides a lock without an entry, unless an earlier run has left one (%s)",
+  (isInherited) => {
+    const { barriers, state, watch, watchdog } = watching(isInherited)
+    watch.proposing("lost", TOKEN)
+    watch.proposalEnded("lost", "unknown")
+
+    state.pair = { epoch: 1, generation: 2 }
+    watch.update(true)
+
+    expect([watchdog.isArmed, barriers.length]).toEqual([isInherited, Number(isInherited)])
+  },
+)
 
 test("any entry of this run decides the proposal of an earlier run", () => {
   const { barriers, watch, watchdog } = watching(true)
