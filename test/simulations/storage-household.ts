@@ -30,14 +30,22 @@ export class Apart {
     count = 2,
     isConfigured = true,
     optsIn = false,
-  }: { count?: number; isConfigured?: boolean; optsIn?: boolean } = {}): Promise<Apart> {
+    seed = 1,
+  }: {
+    count?: number
+    isConfigured?: boolean
+    optsIn?: boolean
+    seed?: number
+  } = {}): Promise<Apart> {
     const invited = Array.from({ length: count - 1 }, () => "full" as const)
     const prepare = ({ storage }: World): void => {
       if (storage === null) return
       storage.isConfigured = () => isConfigured
       storage.wantsVote = ({ at }) => optsIn && at >= 2
     }
-    return new Apart(await Scenario.withDevices({ invited, hasStorageWitness: true, prepare }))
+    return new Apart(
+      await Scenario.withDevices({ invited, hasStorageWitness: true, prepare, seed }),
+    )
   }
 
   /** What a replay would leave behind. */
