@@ -254,10 +254,12 @@ describe("the pair that a removed member's refresh worker still brings", () => {
 
 test("a device is removed although it came back under a new ID meanwhile, as after a recovery", async () => {
   const cluster = await Scenario.loggedIn({ members: 1 })
-  const [survivor, other] = [await cluster.admit(0), await cluster.admit(0)]
+  const [first, second] = [await cluster.admit(0), await cluster.admit(0)]
   await cluster.runFor(5_000)
   cluster.member(0).crash()
   await cluster.runFor(5_000)
+  const { type } = await cluster.finish(cluster.at(first).recover(true))
+  const [survivor, other] = type === "elsewhere" ? [second, first] : [first, second]
   await cluster.finish(cluster.at(survivor).recover(false))
   const decides = (): boolean => cluster.member(survivor).coordinator?.status().quorum === true
   await cluster.until("the survivor decides alone", decides)
