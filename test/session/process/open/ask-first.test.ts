@@ -22,7 +22,6 @@ import { directory, loggedIn, login, open, server } from "../../profiles.ts"
 
 const CLI = fileURLToPath(new URL("../../../../packages/cli/src/entry.ts", import.meta.url))
 const listen = ["127.0.0.1:0"]
-const PATIENT = { timeout: 30_000 }
 
 let starts = (): number => 0
 beforeEach(() => {
@@ -55,10 +54,17 @@ async function paired(storage: SessionOptions["cluster"] = {}) {
     const session = await open({ profile: on, cluster, waitForMember: undefined })
     return use(session).finally(() => session.close())
   }
-  const hasWitness = cluster.witnessStorage !== undefined
-  await vi.waitUntil(async () => (await run((one) => one.catchUp())) || !hasWitness, PATIENT)
-  pause(profile)
   const epoch = (): Promise<number> => run(async (session) => (await session.getToken()).epoch)
+  // The pairing may have left work for the member.
+  const rests = async (): Promise<boolean> => {
+    await run((session) => session.catchUp())
+    if (cluster.witnessStorage !== undefined) pause(profile)
+    const before = starts()
+    await epoch()
+    return starts() === before
+  }
+  await expect.poll(rests).toBe(true)
+  pause(profile)
   const switchAccount = (): Promise<string> => run((session) => login(as, session), desk.profile)
   return { as, desk: desk.profile, epoch, profile, run, switchAccount }
 }
@@ -91,12 +97,12 @@ describe("with a bucket", () => {
     }
     // On a busy machine, a call may give up before the member has started.
     await switchAccount()
-    await expect.poll(epoch, PATIENT).toBe(2)
+    await expect.poll(epoch).toBe(2)
 
     await switchAccount()
     pause(profile)
     expect(await print("--cached-only")).toMatchObject({ epoch: 2 })
-    await expect.poll(() => print(), { timeout: 60_000 }).toMatchObject({ epoch: 3 })
+    await expect.poll(() => print()).toMatchObject({ epoch: 3 })
   })
 
   test("after a denial, no process asks", async () => {
@@ -149,7 +155,7 @@ exec sh -c "$last"
     fail("exec sleep 30")
     const session = await open({ profile, waitForMember: undefined })
     expect((await session.getToken()).epoch).toBe(1)
-    await expect.poll(last, PATIENT).toMatchObject({ isHeld: true })
+    await expect.poll(last).toMatchObject({ isHeld: true })
     expect(starts()).toBe(before)
   })
 })
@@ -163,7 +169,7 @@ test("without a witness, only the device without the vote asks, also through ano
 
   await run((client) => client.getToken())
 
-  await expect.poll(async () => (await readStoredLogin(profile)).mustAsk, PATIENT).toBe(false)
+  await expect.poll(async () => (await readStoredLogin(profile)).mustAsk).toBe(false)
 })
 
 test("a program that the witness's git has started doesn't ask", async () => {
