@@ -11,7 +11,7 @@ import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { ProfileChange } from "../../../core/ports/profile-change.ts"
 import type { Storage } from "../../../core/ports/storage.ts"
 import { TICKETS_FOLDER } from "../../../io/machine/open-tickets.ts"
-import type { ProfileDirectory } from "../../../io/machine/profile.ts"
+import { ASKED_FILE, type ProfileDirectory } from "../../../io/machine/profile.ts"
 import { type SqliteStorage, sqliteView } from "../../../io/storage/sqlite.ts"
 import { loadOrCreateIdentity } from "../setup/profile.ts"
 import { deleteStandbyFiles } from "../standby/files.ts"
@@ -58,8 +58,9 @@ export function startOver(
   storage: SqliteStorage,
   { blobs, step }: Omit<ProfileChange, "discardsLogin">,
 ): void {
-  // The store comes after these, so that a crash leaves no old secret in a new cluster.
+  // The store comes after these, so that a crash leaves nothing old in a new cluster.
   deleteStandbyFiles(directory.path)
+  rmSync(join(directory.path, ASKED_FILE), { force: true })
   if (step === "found")
     for (const folder of [directory.gatewayClients, join(directory.path, TICKETS_FOLDER)])
       rmSync(folder, { recursive: true, force: true })

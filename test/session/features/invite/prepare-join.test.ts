@@ -61,7 +61,7 @@ test("a profile that already belongs to a cluster cannot join another, and an in
   await expect(openSession({ profile: other })).rejects.toMatchObject({ code: "NOT_INITIALIZED" })
 })
 
-test("a profile that was set up before keeps its keys while it joins, because a ticket works only with the same keys again", async () => {
+test("a profile that was set up before keeps its member, and applies with one new key, because a ticket works only with the same keys again", async () => {
   const as = await server()
   const profile = directory()
   const unused = await open({ profile, provider: { issuer: as.issuer, clientId: as.clientId } })
@@ -74,8 +74,9 @@ test("a profile that was set up before keeps its keys while it joins, because a 
     keys.push(joining.newcomer.key)
   }
 
-  expect(keys).toEqual([1, 2].map(() => own?.id.split(".")[0]))
-  expect((await open({ profile })).status().members).toHaveLength(1)
+  expect(new Set([...keys, own?.id.split(".")[0]]).size).toBe(2)
+  expect(keys[1]).toBe(keys[0])
+  expect((await open({ profile })).status().members).toMatchObject([{ id: own?.id }])
 })
 
 test("a joined profile opens for the cluster's client, and for no other", async () => {
