@@ -6,6 +6,7 @@ import { execFile, execFileSync } from "node:child_process"
 import { once } from "node:events"
 import { appendFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
+import { stripTypeScriptTypes } from "node:module"
 import type { AddressInfo } from "node:net"
 import { delimiter, join } from "node:path"
 import { createInterface } from "node:readline"
@@ -132,36 +133,86 @@ echo "Permission denied (publickey)." >&2; exit 255
   return { origin, PATH: [programs, process.env["PATH"]].join(delimiter) }
 }
 
-test("the whole client logs in, links a computer with a witness, and signs out", async ({
-  skip,
-}) => {
+test("a vendor's API gives each computer a deploy key for the witness", async ({ skip }) => {
   skip(!isThere("ssh-keygen"), "needs the Debian package openssh-client")
   const as = await server({ accessTokenTtlSeconds: 3_600 })
   const { origin, PATH } = await vendor(as.userinfoEndpoint)
-  const program = programOf("docs/getting-started/whole-client.md", "signOut", as, origin)
+  const recipe = programOf("docs/guides/vendors.md", "ssh-keygen", as, origin)
+  const program = `${stripTypeScriptTypes(recipe)}
+    import { openSession } from "quorate"
+    const [command, home] = [process.argv[2], process.env.HOME]
+    const session = await openSession({
+      profile: home + "/.my-app/login",
+      provider: ${JSON.stringify({ issuer: as.issuer, clientId: as.clientId })},
+      origins: ["${origin}"],
+      cluster: { witnessSshCommand: "ssh -i ~/key -o IdentitiesOnly=yes" },
+      ticket: process.env.TICKET,
+    })
+    await session.ensureLogin({ progress: console.log })
+    const invitation = command === "invite" ? await session.invite() : null
+    if (invitation) console.log(invitation.ticket)
+    if (command) await setUpWitness(session, home + "/key")
+    else console.log((await session.getToken({ mode: "force" })).source)
+    await invitation?.completed()
+    await session.close()`
   const [desk, laptop] = [device(program, { PATH }), device(program, { PATH })]
-  const [prompted, silent] = [{ stdout: expect.stringMatching(/\n200\n$/) }, { stdout: "200\n" }]
-  expect(await desk.run()).toMatchObject(prompted)
 
   const inviting = desk.run(["invite"])
-  expect(await laptop.run(["join"], await ticketOf(inviting))).toMatchObject(silent)
-  expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/\nLinked\n200\n$/) })
+  await laptop.run(["join"], await ticketOf(inviting))
+  await inviting
 
   // The other computer is off, so a refresh needs the witness.
-  const refreshing = program.replace(
-    "await (command",
-    'await session.getToken({ mode: "force" })\n$&',
-  )
-  const before = as.counters().refreshes
-  writeFileSync(join(laptop.place, "app.mjs"), refreshing)
-  expect(await laptop.run()).toMatchObject(silent)
-  expect(as.counters().refreshes).toBe(before + 1)
-  writeFileSync(join(laptop.place, "app.mjs"), program)
+  expect(await laptop.run()).toMatchObject({ stdout: "refresh\n" })
+  expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
+})
 
-  await laptop.run(["sign-out"])
-  expect(await desk.run()).toMatchObject(silent)
-  expect(await laptop.run()).toMatchObject(prompted)
-  await desk.run(["sign-out"])
-  expect(await desk.run()).toMatchObject(prompted)
+/** Starts a program with prompts. Returns a function that answers one, and returns the next screen. */
+async function promptsOf({ run }: ReturnType<typeof device>) {
+  const running = run()
+  let screen = ""
+  running.child.stdout?.on("data", (text: string) => (screen += text))
+  const next = () => expect.poll(() => screen, { timeout: 90_000 }).toMatch(/> $/)
+  await next()
+  return async (answer: string): Promise<string> => {
+    screen = ""
+    running.child.stdin?.write(`${answer}\n`)
+    await (answer === "Quit" ? running : next())
+    return screen
+  }
+}
+
+test("the whole client logs in, links, lists, removes and signs out, in 40 lines", async () => {
+  const as = await server({ accessTokenTtlSeconds: 3_600 })
+  const storage = join(directory(), "quorate.git")
+  execFileSync("git", ["init", "--quiet", "--bare", storage])
+  const program = programOf("docs/getting-started/whole-client.md", "signOut", as).replace(
+    "git@example.com:me/quorate.git",
+    storage,
+  )
+  expect(program.trim().split("\n").length).toBeLessThanOrEqual(40)
+  const [desk, laptop] = [await promptsOf(device(program)), await promptsOf(device(program))]
+  const link = async (): Promise<string> => {
+    const [ticket = ""] = /^[A-Z\d]{40,}$/m.exec(await desk("Link")) ?? []
+    await expect.poll(() => laptop("")).toContain("Join with a code")
+    await laptop("Join with a code")
+    return laptop(ticket)
+  }
+
+  await expect.poll(() => desk("")).toContain("Log in to begin")
+  await desk("Log in")
+  await link()
+  await expect.poll(() => laptop("")).toMatch(/: Connected\n.*: This device\n(?!.*storage:)/)
+  expect(await laptop("Call")).toMatch(/^200\n/)
+
+  expect(await laptop("Sign out")).toMatch(/Signed out[^]*Log in \| Join with a code/)
+  await link()
+  await expect.poll(() => desk("")).toMatch(/: Connected\n.*Remove/)
+  const [remove = ""] = /Remove \S+/.exec(await desk("")) ?? []
+  expect(await desk(remove)).toContain("gets no more tokens")
+  expect(await desk("y")).not.toContain("Remove")
+  await laptop("Quit")
+  expect(await desk("Call")).toMatch(/^200\n/)
+  expect(await desk("Sign out")).toContain("Signed out")
+  await desk("Quit")
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
 })

@@ -52,20 +52,13 @@ async function home() {
 
 const voters = (session: Session) => session.status().members.filter(({ role }) => role === "voter")
 
-test("a window joins after a mistyped code, and React then draws both devices", async () => {
+test("React draws both devices after a join", async () => {
   const { as, desk, laptop } = await home()
   const { session: inviter } = await loggedIn(as, desk)
-  const joinWith = await printed<Promise<Session>>("join")
   const useLogin = await printed<{ banner: unknown; devices: { name: string }[] }>("useLogin")
-  const showBanner = vi.fn<(...texts: string[]) => void>()
-  vi.stubGlobal("showBanner", showBanner)
-  onTestFinished(() => void vi.unstubAllGlobals())
   const { code } = await inviter.invite({ code: true })
 
-  const first = await open(laptop)
-  const click = () => closedLater(joinWith(first, laptop, "typo"))
-  const [alone] = await Promise.all([click(), click()])
-  const joined = await closedLater(joinWith(alone, laptop, code))
+  const joined = await open(laptop)
   const view = create(
     createElement(function Devices() {
       const { banner, devices } = useLogin(joined)
@@ -74,9 +67,8 @@ test("a window joins after a mistyped code, and React then draws both devices", 
   )
   onTestFinished(() => view.unmount())
 
-  expect(showBanner.mock.calls).toEqual([
-    expect.arrayContaining([expect.stringContaining("typing errors")]),
-  ])
+  await joined.join(code ?? "")
+
   await vi.waitFor(() => expect(view.toJSON()).toBe("desk,laptop"))
 })
 
@@ -166,18 +158,19 @@ test("an IPC client catches up through its primary process, and a single device 
   expect(await alone.catchUp()).toBe(true)
 })
 
-test("each of two computers signs out by itself, and can then log in again", async () => {
-  const { as, desk, laptop } = await home()
-  const { session: first } = await loggedIn(as, desk)
-  const second = await open({ ...laptop, ticket: (await first.invite()).ticket })
-  const signOutHere = await printed<Promise<void>>("signOutHere")
+test("a daemon hears of a revoked grant once, and not of the user's own sign-out", async () => {
+  const { as, desk } = await home()
+  const { refreshToken, session: daemon } = await loggedIn(as, desk)
+  const titles: string[] = []
+  ;(await printed<void>("watchLogin"))(daemon, (title: string) => titles.push(title))
+  const cli = await open(desk)
 
-  await signOutHere(second)
-  await login(as, second)
-  await vi.waitFor(() => expect(first.status().members).toHaveLength(1), 20_000)
-  expect(await first.getToken({ mode: "force" })).toMatchObject({ epoch: 1 })
-  await signOutHere(first)
+  as.revokeFamily(refreshToken)
+  await expect(cli.getToken({ mode: "force" })).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
+  await vi.waitFor(() => expect(titles).toHaveLength(1), 20_000)
+  await login(as, cli)
+  await cli.signOut()
+  await vi.waitFor(() => expect(daemon.status().cause).toBe("logged_out"), 20_000)
 
-  await expect(first.getToken()).rejects.toMatchObject({ code: "LOGIN_REQUIRED" })
-  expect(await second.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+  expect(titles).toEqual(["Log in again to restore the service"])
 })
