@@ -42,7 +42,7 @@ async function callApi(desktop: Desktop, name: string) {
   await desktop.shows(name, new RegExp(`HTTP 200\nAnswered at (?!${before})`))
 }
 
-test("the windows log in, pair, fail over, fall back, rejoin, remove a device and log out", async () => {
+test("the windows log in, pair, fail over, fall back, rejoin, remove a device and sign out", async () => {
   const desktop = await start()
   await desktop.click("Laptop", "Log in")
   await desktop.shows("Laptop", /^ada\n[^]*^Token \d+$/m)
@@ -67,7 +67,7 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   const first = await desktop.shows("Studio", /^Refreshed by (\w+)$/m)
   const [second = "", last = ""] = NAMES.filter((name) => name !== first)
   await desktop.click(PANEL, "Crash", first)
-  await desktop.shows(last, new RegExp(`^${first}\nOffline$`, "m"))
+  await desktop.shows(last, new RegExp(`^${first}\nLast active `, "m"))
   await callApi(desktop, last)
   await desktop.shows(last, new RegExp(`^(?:${second}|${last})\nRefreshing the login`, "m"))
   await desktop.shows(last, new RegExp(`^Refreshed by (?:${second}|${last})$`, "m"))
@@ -107,9 +107,13 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   await pair(desktop, "Desktop", "Studio")
   await callApi(desktop, "Studio")
 
-  await desktop.click("Desktop", "Log out")
-  await desktop.click("Desktop", "Log out everywhere")
-  for (const name of NAMES) await desktop.shows(name, /You logged out/)
+  // A device can't sign out while it refreshes either.
+  await desktop.click("Desktop", "Sign out")
+  await desktop.shows("Laptop", /Refreshing the login/)
+  await desktop.hides("Laptop", /Refreshing the login/)
+  await desktop.click("Desktop", "Sign out this device")
+  await desktop.shows("Desktop", /^Signed out$/m)
+  await desktop.shows("Laptop", /2 devices share one login/)
 
   expect(await desktop.text(PANEL)).toMatch(/Reused tokens: 0\nRevoked logins: 0/)
   expect(await desktop.endDemo()).toEqual({
@@ -137,8 +141,8 @@ test("separate logins are no dead end, and the last device continues after two a
   const desktop = await start()
   for (const name of ["Laptop", "Desktop"]) await desktop.click(name, "Log in")
   await desktop.shows(PANEL, /These are separate logins/)
-  await desktop.click("Desktop", "Log out")
-  await desktop.click("Desktop", "Log out everywhere")
+  await desktop.click("Desktop", "Sign out")
+  await desktop.click("Desktop", "Sign out this device")
   await pair(desktop, "Laptop", "Desktop")
 
   await desktop.click(PANEL, "Set up all three")

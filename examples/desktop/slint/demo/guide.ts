@@ -43,7 +43,7 @@ export function hintFor(devices: readonly Seen[]): Hint {
     )
   if (first.members.length < devices.length)
     return members.length > first.members.length
-      ? hint("These are separate logins", "To join another device's login, log out first.", SET_UP)
+      ? hint("These are separate logins", "To join another device's login, sign out first.", SET_UP)
       : hint(
           "Add the other devices",
           "Choose “Add a device”, and enter its code in another window.",
