@@ -299,8 +299,9 @@ export function failFastError(
     .filter(Boolean)
     .join(" ")
   const options = { hint: hint || undefined, problem: doubtProblemOf(status), statusCause: cause }
+  const code = cause === "restart_needed" ? "RESTART_NEEDED" : "NO_VALID_TOKEN"
   return failure === "fault"
-    ? new QuorateError("NO_VALID_TOKEN", "retryable", message, options)
+    ? new QuorateError(code, "retryable", message, options)
     : withOptionHint(new QuorateError("CLIENT_REFUSED", "refused", message, options))
 }
 

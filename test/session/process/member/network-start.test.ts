@@ -83,7 +83,7 @@ test("a network that fails to load is reported in the status, and nothing is sen
   network.reject(new QuorateError("RESTART_NEEDED", "retryable", "quorate was updated"))
 
   await vi.waitFor(() => expect(desk.status().cause).toBe("restart_needed"))
-  await expect(desk.getToken({ mode: "force", timeoutMs: 100 })).rejects.toThrow(QuorateError)
+  await expect(desk.getToken({ mode: "force" })).rejects.toMatchObject({ code: "RESTART_NEEDED" })
   expect(as.counters().refreshes).toBe(0)
 })
 
