@@ -11,7 +11,6 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   "login({ standby: true })": "`quorate login --standby`",
   "login(tokens)": "`quorate login --import FILE|-`",
   "logout()": "`quorate logout`",
-  "logout({ revoke: false })": "`quorate logout --keep-grant`",
   "leave()": "`quorate leave`",
   "status()": "`quorate status`",
   "status().members": "`quorate devices`",
