@@ -9,7 +9,11 @@ import { gitStorage } from "../io/witness-storage/git.ts"
 import { isLocalPath } from "../io/witness-storage/local-path.ts"
 
 export { pathWarning } from "../io/witness-storage/local-path.ts"
-export { awaitsVoter, setupState } from "../session/features/devices/witness-setup.ts"
+export {
+  awaitsVoter,
+  setupState,
+  waitForFirstVotes,
+} from "../session/features/devices/witness-setup.ts"
 
 /** The longest time for a read, in ms. */
 const READ_MS = 10_000

@@ -150,12 +150,16 @@ export type Precaution =
       readonly ids: readonly MemberId[]
     }
   | { readonly type: "fix-storage"; readonly problem: string }
+  /**
+   * `devices` don't know the new device, and reject what it writes to the storage. If there are only
+   * two, the other one can join again instead.
+   */
+  | { readonly type: "meet"; readonly devices: readonly string[]; readonly isPair?: boolean }
   | {
       readonly type:
         | "stay-on" // only this device may resend an in-doubt refresh
         | "invite" // the storage witness needs a second device
         | "finish-setup" // `devices` need the URL, and have to be on until the storage votes
-        | "meet" // `devices` don't know the new device, and reject what it writes to the storage
         | "prepare-inviter" // this device will need a fallback
         | "prepare-newcomer" // the new device will need the URL
       readonly devices: readonly string[]

@@ -185,6 +185,7 @@ function precautionsWithStorage(
   const strangers = voters.filter((one) =>
     isInviting ? !one.connected : isStranger(one) && !isLinked(one),
   )
+  const isPair = peers.length === 1 && !isInviting
   const leaders = isChangingVotes(status) ? [] : peers.filter(({ id }) => id === status.leader)
   const candidates: readonly (readonly [applies: boolean, Precaution])[] = [
     [problem !== null, { type: "fix-storage", problem: problem ?? "" }],
@@ -199,7 +200,10 @@ function precautionsWithStorage(
       isThird && voters.length > 0 && !hasStandby(status),
       { type: "stay-near", devices: namesOf(voters), allowsStandby },
     ],
-    [strangers.length > 0 && !isWeighted, { type: "meet", devices: namesOf(strangers) }],
+    [
+      strangers.length > 0 && !isWeighted,
+      { type: "meet", devices: namesOf(strangers), ...(isPair && { isPair }) },
+    ],
   ]
   return candidates.flatMap(([applies, precaution]) => (applies ? [precaution] : []))
 }

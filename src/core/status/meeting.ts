@@ -2,8 +2,8 @@
 
 import type { AdviceStatus, Precaution, Step } from "./advice-types.ts"
 import { advise, afterWaiting } from "./advice.ts"
-import { takesTurns } from "./alone.ts"
-import { absentDevices } from "./devices.ts"
+import { hasVotingStorage, takesTurns } from "./alone.ts"
+import { absentDevices, isStranger, otherDevices } from "./devices.ts"
 import type { StorageProblem } from "./storage-texts.ts"
 
 const STEPS: ReadonlySet<Step["type"]> = new Set(["open", "open-holder", "meet"])
@@ -18,7 +18,7 @@ const REPAIRS: ReadonlySet<string> = new Set<StorageProblem>([
 
 /** True if the next token depends on it, or if it is a precaution. */
 export function advisesMeeting(status: AdviceStatus): boolean {
-  if (absentDevices(status).length === 0) return false
+  if (absentDevices(status).length === 0 || isLinkedApart(status)) return false
   // A device that has just joined reports `starting` until it has heard from its cluster.
   const cause = status.cause === "starting" ? null : status.cause
   const { precautions, steps } = advise(
@@ -27,6 +27,15 @@ export function advisesMeeting(status: AdviceStatus): boolean {
   // Through a storage that works, it is enough to open the other device.
   const needsConnection = !takesTurns(status) && steps.some(({ type }) => STEPS.has(type))
   return needsConnection || precautions.some(needsMeeting)
+}
+
+/** Two devices that have never met, and whose storage responds, are repaired through it. */
+function isLinkedApart(status: AdviceStatus): boolean {
+  const { storageWitness = "" } = status
+  const [other, ...more] = otherDevices(status)
+  const responds = storageWitness === "ok" || REPAIRS.has(storageWitness)
+  const isPair = other !== undefined && more.length === 0 && hasVotingStorage(status)
+  return responds && isPair && isStranger(other)
 }
 
 function needsMeeting(precaution: Precaution): boolean {

@@ -220,3 +220,9 @@ test.each([
     message: expect.stringMatching(message),
   })
 })
+
+test("a device that neither listens nor has a storage can't invite", async () => {
+  const { session } = await loggedIn(await server(), { cluster: { listen: [] } })
+
+  await expect(session.invite()).rejects.toThrow("no device could join")
+})
