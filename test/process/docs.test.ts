@@ -21,7 +21,7 @@ import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { promisify } from "node:util"
 
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest"
+import { beforeAll, expect, onTestFinished, test } from "vitest"
 
 import { programOf } from "../../cluster/programs.ts"
 import { isThere } from "../external/programs.ts"
@@ -306,6 +306,8 @@ test("the tutorial leads two computers from the first login to uninstalling", as
   const browser = `#!/bin/sh\nexec '${process.execPath}' '${person}' "$1"\n`
   const desktop = { BROWSER: one.file("browser", browser, 0o700), DISPLAY: ":0" }
   one.environment = { ...desktop, PATH: bin, HOME: one.directory, SSH_CONNECTION: "", SSH_TTY: "" }
+  // A ticket may not name a path.
+  one.file(".gitconfig", `[url "${storage}"]\ninsteadOf = git@example.com:me/quorate.git\n`)
   one.hasOwnProcesses = true
   let ticket = ""
   const run = (device: string, ...args: string[]) =>
@@ -318,20 +320,13 @@ test("the tutorial leads two computers from the first login to uninstalling", as
 
   const steps = transcriptOf(TUTORIAL)
   for (const { device, command, shown } of steps) {
-    const args = withTestPlaces(command, one, 0, "")
-      .replace(/git@\S+/, storage)
-      .split(" ")
+    const args = withTestPlaces(command, one, 0, "").split(" ")
     if (args[0] === "up" && !existsSync(join(one.directory, device))) {
-      if (command === "up") args.push("-")
+      if (command === "up") args.push("--yes", "-")
       args.push("--name", device, "--listen", "127.0.0.1:0")
     }
     // A reader confirms this at the terminal.
     if (command === "reset") args.push("--yes")
-    // The laptop has the log long before a reader has typed the next command.
-    if (device === "laptop" && args[0] === "witness") {
-      const status = async () => (await run(device, "status", "--json")).stdout
-      await vi.waitUntil(async () => (await status()).includes('"not_configured"'), 60_000)
-    }
 
     const { code, stderr, stdout } = await run(device, ...args)
 
