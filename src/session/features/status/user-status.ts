@@ -164,6 +164,9 @@ function replacesAfterMs(shown: ClusterStatus, next: ClusterStatus): number {
   if (!isBanner(shown) || !isBanner(next) || isSameStage(shown, next)) return 0
   // That a call has failed makes no cause certain.
   if (!mayPassByItself({ ...next, standby: undefined })) return 0
+  // A storage witness is back, but its election hasn't shown yet what else is in the way.
+  if (next.cause === "token_pending" && !next.quorum && shown.waitLength !== "brief")
+    return EXPLAIN_MS
   // `token_pending` explains nothing, and a request to log in that is withdrawn may do harm.
   const yields = shown.cause === "token_pending" || shown.stage === "relogin"
   return GAP_MS.get(next.cause) ?? (yields ? 0 : SETTLE_MS)
