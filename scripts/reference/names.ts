@@ -16,6 +16,7 @@ const FOREIGN: ReadonlySet<string> = new Set([
   "consumer_secret",
   "expiry_time",
   "issued_at",
+  "last_refresh",
   "oauth_token",
   "obtained_at",
   "updated_at",
@@ -23,6 +24,7 @@ const FOREIGN: ReadonlySet<string> = new Set([
   "NAME_SECRET",
   "SLACK_REFRESH_TOKEN",
   // Their settings and APIs.
+  "addSignalListener",
   "auto_refresh_url",
   "autoUpdater",
   "claude_desktop_config",
