@@ -16,6 +16,7 @@ const ALIAS = "https://storage.invalid/alias.git"
 test.for([
   ["Enter", NAMED, [], "", "named.git"],
   ["another URL", NAMED, [], ALIAS, "alias.git"],
+  ["a URL with a token", NAMED, [], ALIAS.replace("//", "//s3cr3t@"), "alias.git"],
   ["no", NAMED, [], "no", null],
   ["--yes", NAMED, ["--yes"], null, "named.git"],
   ["no terminal", NAMED, [], null, null],
@@ -28,7 +29,9 @@ test.for([
     const trace = join(one.directory, "git-trace")
     for (const name of ["named.git", "alias.git"])
       execFileSync("git", ["init", "-q", "--bare", join(one.directory, name)])
-    const GIT_CONFIG_PARAMETERS = `'url.${one.directory}/.insteadOf=https://storage.invalid/'`
+    const GIT_CONFIG_PARAMETERS = ["", "s3cr3t@"]
+      .map((user) => `'url.${one.directory}/.insteadOf=https://${user}storage.invalid/'`)
+      .join(" ")
     const git = execFileSync("sh", ["-c", "command -v git"], { encoding: "utf8" }).trim()
     one.file("git", `#!/bin/sh\necho "$@" >>'${trace}'\nexec '${git}' "$@"\n`, 0o700)
     one.environment = { GIT_CONFIG_PARAMETERS, PATH: `${one.directory}:${process.env["PATH"]}` }
@@ -41,11 +44,14 @@ test.for([
     })
     const input = answer === null ? "" : [() => answer]
 
-    const { code } = await one.startHere(input, "join", "--key", "file", ...flags, ticket).ended
+    const { code, stderr } = await one.startHere(input, "join", "--key", "file", ...flags, ticket)
+      .ended
 
     const calls = existsSync(trace) ? readFileSync(trace, "utf8") : ""
     expect(code).not.toBe(0)
     expect(/(?:named|alias)\.git/.exec(calls)?.[0] ?? null).toBe(contacted)
     expect(calls).not.toContain(" push ")
+    // The terminal echoes what the user types.
+    expect(stderr.replace(answer ?? "", "")).not.toContain("s3cr3t")
   },
 )

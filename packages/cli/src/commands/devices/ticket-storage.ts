@@ -5,6 +5,7 @@
 
 import type { JoinClusterOptions, JoinStep } from "#api/types"
 import { storageNamedBy } from "#admin/witness-storage"
+import { shownUrl } from "#base/shown-url"
 import type { Context } from "../../context.ts"
 import { answeredOrNull, isInteractive } from "../../terminal/confirm.ts"
 import { warnAboutStorage } from "./storage-setup.ts"
@@ -20,11 +21,14 @@ export async function storageOfTicket(
   ticket: string,
   yes: boolean,
 ): Promise<TicketStorage> {
-  const url = await confirmedUrl(context, storageNamedBy(ticket), yes)
+  const suggested = storageNamedBy(ticket)
+  const url = await confirmedUrl(context, suggested, yes)
+  // A typed URL may have the token that the ticket's lacks.
+  const shown = url === suggested ? url : shownUrl(url ?? "")
   let hasFailed = false
   const progress = (step: JoinStep): void => {
     hasFailed ||= step.type === "dialling"
-    context.output.note(stepText(step, url ?? ""))
+    context.output.note(stepText(step, shown))
   }
   return {
     options: { cluster: { witnessStorage: url }, progress },
