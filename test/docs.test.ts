@@ -226,7 +226,10 @@ test("the manual's `quorate` commands and their options exist", async () => {
       else if (first !== "help") {
         const flags = known.get(name) ?? [...(await flagsOf(name)), ...global]
         known.set(name, flags)
-        const said = [...words.matchAll(/(?<= )--[a-z-]+/g)].map(([flag]) => flag)
+        // What follows `--` belongs to another program.
+        const said = [...words.replace(/ -- .*/, "").matchAll(/(?<= )--[a-z-]+/g)].map(
+          ([flag]) => flag,
+        )
         if (said.some((flag) => !flags.includes(flag))) problems.push(line)
       }
     }

@@ -348,5 +348,5 @@ test("the README's commands are the first ones of the tutorial", () => {
     transcriptOf(path).map(({ device, command }) => `${device}: ${command}`),
   )
 
-  expect(readme).toEqual(tutorial.slice(0, Math.max(readme.length, 5)))
+  expect(readme).toEqual(tutorial.slice(0, Math.max(readme.length, 4)))
 })

@@ -37,8 +37,8 @@ function device(program: string, variables: NodeJS.ProcessEnv = {}) {
     DBUS_SESSION_BUS_ADDRESS: "",
     ...variables,
   }
-  const run = (args: readonly string[] = [], TICKET = "") => {
-    const options = { cwd: place, env: { ...env, TICKET } }
+  const run = (args: readonly string[] = [], TICKET = "", more: NodeJS.ProcessEnv = {}) => {
+    const options = { cwd: place, env: { ...env, TICKET, ...more } }
     const running = promisify(execFile)(process.execPath, ["app.mjs", ...args], options)
     onTestFinished(() => void running.child.kill("SIGKILL"))
     return running
@@ -67,12 +67,31 @@ function ticketOf(inviting: ReturnType<ReturnType<typeof device>["run"]>): Promi
   })
 }
 
-test("the README's program logs in once, and calls the API", async () => {
+test("the README's program logs in once, and brings that login to a second computer", async () => {
   const as = await server({ accessTokenTtlSeconds: 3_600 })
-  const { run } = device(programOf("README.md", "openSession", as))
+  const [repository, STORAGE] = [directory(), "git@example.com:me/quorate.git"]
+  execFileSync("git", ["init", "--quiet", "--bare", repository])
+  const program = programOf("README.md", "openSession", as)
+  const [first, second] = [device(program), device(program)]
+  for (const { place } of [first, second])
+    writeFileSync(join(place, ".gitconfig"), `[url "${repository}"]\ninsteadOf = ${STORAGE}\n`)
 
-  expect(await run()).toMatchObject({ stdout: expect.stringMatching(/\n200\n$/) })
-  expect(await run()).toEqual({ stdout: "200\n", stderr: "" })
+  expect(await first.run()).toMatchObject({ stdout: expect.stringMatching(/\n200\n$/) })
+  expect(await first.run()).toEqual({ stdout: "200\n", stderr: "" })
+
+  const inviting = first.run(["invite"], "", { STORAGE })
+  const ticket = await ticketOf(inviting)
+  expect(ticket).toMatch(/^QUORATE2/)
+  expect(await second.run([], ticket, { STORAGE })).toMatchObject({ stdout: "200\n" })
+  await inviting
+
+  for (const { profile, run } of [second, first]) {
+    expect(await run()).toEqual({ stdout: "200\n", stderr: "" })
+    const resting = await open({ profile })
+    expect(resting.status().account).toEqual(expect.any(String))
+    await resting.close()
+  }
+  expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
 })
 
 test("the guide's program pairs two devices, and each then works while the other is off", async () => {
