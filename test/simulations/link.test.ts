@@ -30,3 +30,14 @@ test.for(ALL_TROUBLES)(
     expect(failures).toEqual([])
   },
 )
+
+test.for(["late", "request lost"] as const)(
+  "the welcome waits for votes whose write has failed: %s",
+  { tags: ["long"] },
+  async (trouble) => {
+    for (const step of [11, 12, 13])
+      await expect(
+        link(seededRandom(632), { ...PLAIN, trouble, step, callMs: 100 }),
+      ).resolves.toMatchObject({ tickets: 1 })
+  },
+)
