@@ -25,7 +25,7 @@ export interface AskFirstParts {
   readonly shared: Pick<Coordinator, "catchUp" | "status">
   readonly askNotes: AskNotes
   /** See `LateStart`. */
-  readonly start?: { pending(): Promise<void> | null } | undefined
+  readonly start?: { attempt(): Promise<boolean> } | undefined
   /**
    * Reads the storage witness without a member, or returns null if that would prove nothing.
    * Resolves with true if the object has changed. Never rejects.
@@ -119,7 +119,6 @@ export class AskFirst {
     const hasChanged = await hasStorageChanged?.()
     if (hasChanged != null) askNotes.save(hasChanged ? "behind" : "done")
     if (hasChanged === false) return
-    await start?.pending()
-    await shared.catchUp(true)
+    if (start === undefined || (await start.attempt())) await shared.catchUp(true)
   }
 }

@@ -21,6 +21,8 @@ export interface DeferredStartOptions {
   readonly clock: Clock
   /** Finds the primary process, or becomes it. */
   readonly start: () => Promise<void>
+  /** Called with the error that ends the session. */
+  readonly failed: (error: unknown) => void
   /** True if the session has the record of `profile/state/resting.ts`. */
   readonly hasRecord: boolean
   /** True if other devices may need this member, so that the process must stay for its start. */
@@ -38,6 +40,8 @@ export class DeferredStart implements LateStart {
   #mark: string
   #running: Promise<void> | null = null
   #isOver = false
+  /** False while only an attempt to ask the other devices waits for the start. */
+  #isNeeded = false
   /** The delay of the planned start. */
   #delayMs = Infinity
   #cancelTimer: () => void = () => {}
@@ -48,6 +52,16 @@ export class DeferredStart implements LateStart {
   }
 
   pending(): Promise<void> | null {
+    this.#isNeeded = true
+    return this.#begin()
+  }
+
+  async attempt(): Promise<boolean> {
+    await this.#begin()
+    return this.#isOver && this.failure === undefined
+  }
+
+  #begin(): Promise<void> | null {
     if (this.#isOver) return null
     if (this.#running !== null) return this.#running
     this.#cancelTimer()
@@ -55,11 +69,24 @@ export class DeferredStart implements LateStart {
     const mark = this.#options.mark()
     const hasChanged = mark !== this.#mark
     this.#mark = mark
-    this.#running = keepAliveDuring(this.#options.start())
-      .catch((error: unknown) => void (this.failure = error as Error))
-      .finally(() => (this.#isOver = true))
+    this.#running = keepAliveDuring(this.#options.start()).then(
+      () => void (this.#isOver = true),
+      (error: unknown) => this.#startFailed(error),
+    )
     if (hasChanged) this.#options.changed()
     return this.#running
+  }
+
+  #startFailed(error: unknown): void {
+    if (this.#isNeeded) {
+      this.#options.failed(error)
+      this.failure = error as Error
+      this.#isOver = true
+      return
+    }
+    // A short command ends with the stored token, as it would have without asking.
+    this.#running = null
+    this.beginIn(REST_MS)
   }
 
   beginIn(ms: number): void {

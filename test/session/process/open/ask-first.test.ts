@@ -15,6 +15,7 @@ import type { Session, SessionOptions } from "../../../../src/index.ts"
 import { systemClock } from "../../../../src/io/machine/clock.ts"
 import { PrimaryElection } from "../../../../src/session/process/election/primary-election.ts"
 import { DeferredStart } from "../../../../src/session/process/open/deferred-start.ts"
+import { StandbyFiles } from "../../../../src/session/profile/standby/files.ts"
 import { profileAskNotes } from "../../../../src/session/profile/state/asked.ts"
 import { readStoredLogin } from "../../../../src/session/profile/state/cached-token.ts"
 import { startBucket } from "../../../helpers/bucket.ts"
@@ -36,6 +37,11 @@ beforeEach(() => {
 function pause(profile: string): void {
   const now = momentOf(systemClock)
   profileAskNotes(profile).save("done", { ...now, wallMs: now.wallMs - 600_000 })
+}
+
+async function printed(profile: string, ...options: string[]): Promise<{ epoch: number }> {
+  const args = [CLI, "token", "--json", "--profile", profile, ...options]
+  return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout)
 }
 
 /** Two closed profiles. The second has applied everything that the storage has. */
@@ -91,18 +97,14 @@ describe("with a bucket", () => {
 
   test("a changed object brings the new login, also to `quorate token`", async () => {
     const { epoch, profile, switchAccount } = await withBucket()
-    const print = async (...options: string[]): Promise<{ epoch: number }> => {
-      const args = [CLI, "token", "--json", "--profile", profile, ...options]
-      return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout)
-    }
     // On a busy machine, a call may give up before the member has started.
     await switchAccount()
     await expect.poll(epoch).toBe(2)
 
     await switchAccount()
     pause(profile)
-    expect(await print("--cached-only")).toMatchObject({ epoch: 2 })
-    await expect.poll(() => print()).toMatchObject({ epoch: 3 })
+    expect(await printed(profile, "--cached-only")).toMatchObject({ epoch: 2 })
+    await expect.poll(() => printed(profile)).toMatchObject({ epoch: 3 })
   })
 
   test("after a denial, no process asks", async () => {
@@ -194,4 +196,26 @@ test("a process that can't write the note doesn't ask", async () => {
 
   expect(await epoch()).toBe(1)
   expect(starts()).toBe(before)
+})
+
+test("a member that can't start leaves the stored token, until a caller needs more", async () => {
+  const { profile, run } = await paired()
+  rmSync(join(profile, "host.lock"))
+  mkdirSync(join(profile, "host.lock"))
+  const before = starts()
+
+  await run(async (session) => {
+    await session.ensureLogin()
+    expect(await session.getToken()).toMatchObject({ epoch: 1 })
+    expect(starts()).toBe(before + 1)
+
+    const forced = session.getToken({ mode: "force" })
+    await expect(forced).rejects.toMatchObject({ code: "STORE_UNUSABLE" })
+  })
+
+  // With a binding, the command's session doesn't even open without its member.
+  const { key } = await readStoredLogin(profile)
+  new StandbyFiles(profile, key).writeBinding({ id: null } as never)
+  pause(profile)
+  expect(await printed(profile)).toMatchObject({ epoch: 1 })
 })
