@@ -8,6 +8,12 @@ import type { Session } from "#api/types"
 import { GivenTokens } from "./given-tokens.ts"
 import { plainToken } from "./plain-token.ts"
 
+/**
+ * After this time, in ms, a token object counts as expired. The client then waits for `getToken`,
+ * in which a paired device may have to ask whether the account has changed.
+ */
+const KEPT_MS = 5_000
+
 /** The part of the Azure SDK's `GetTokenOptions` that this adapter uses. */
 export interface CredentialOptions {
   readonly abortSignal?: {
@@ -23,7 +29,7 @@ export interface CredentialOptions {
 export interface AzureToken {
   /** The access token. */
   readonly token: string
-  /** Epoch ms. */
+  /** In ms since 1970. It becomes 0 after a few seconds, so that the SDK waits for a current token. */
   readonly expiresOnTimestamp: number
   /** When the SDK should ask for another token, in ms since 1970. */
   readonly refreshAfterTimestamp: number
@@ -56,12 +62,15 @@ export function tokenCredential(
       const isRefused = claims !== undefined && claims !== ""
       const token = await (isRefused ? given.replace(wait) : given.token(wait))
       const { accessToken, expiresAt } = plainToken(token)
+      const givenAt = Date.now()
       return {
         get token() {
           return newest() ?? accessToken
         },
-        expiresOnTimestamp: expiresAt,
-        refreshAfterTimestamp: Date.now(),
+        get expiresOnTimestamp() {
+          return Math.abs(Date.now() - givenAt) < KEPT_MS ? expiresAt : 0
+        },
+        refreshAfterTimestamp: givenAt,
       }
     },
   }
