@@ -11,6 +11,8 @@ import type { RemoteServer } from "./remote-server.ts"
 import { mockedServer } from "../../../test/helpers/mocked-server.ts"
 import { visit } from "../../../test/process/cli/person.ts"
 import { serve } from "../../adapters/test/api.ts"
+import { profileAskNotes } from "../../../src/session/profile/state/asked.ts"
+import { readStoredLogin } from "../../../src/session/profile/state/cached-token.ts"
 import { joinCluster } from "../../../src/session/process/join/join.ts"
 import { directory, open } from "../../../test/session/profiles.ts"
 
@@ -332,6 +334,13 @@ test("a machine whose `mcp join` was killed needs no login page, because its pro
   expect(await call(clients[0] as HttpClient)).toBe(200)
   expect([someone.pages.count, other.record()?.profile]).toEqual([0, "1"])
   expect(session.status().members).toHaveLength(2)
+
+  // After a pause, the bridge asks the other device before it sends the stored token.
+  await expect.poll(async () => (await readStoredLogin(other.profile("1"))).token).not.toBeNull()
+  const notes = profileAskNotes(other.profile("1"))
+  notes.save("done", { wallMs: 0, uptimeMs: 0 })
+  expect(await call(clients[1] as HttpClient)).toBe(200)
+  expect(notes.last()?.leftMs).toBeGreaterThan(0)
 })
 
 test("an authorization server that the remote server names later gets no tokens of the login", async () => {
