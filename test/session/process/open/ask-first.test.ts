@@ -13,6 +13,7 @@ import { beforeEach, describe, expect, test, vi } from "vitest"
 import { momentOf } from "../../../../src/core/refresh/ask-notes.ts"
 import type { Session, SessionOptions } from "../../../../src/index.ts"
 import { systemClock } from "../../../../src/io/machine/clock.ts"
+import { sqliteStorage } from "../../../../src/io/storage/sqlite.ts"
 import { PrimaryElection } from "../../../../src/session/process/election/primary-election.ts"
 import { DeferredStart } from "../../../../src/session/process/open/deferred-start.ts"
 import { StandbyFiles } from "../../../../src/session/profile/standby/files.ts"
@@ -218,4 +219,36 @@ test("a member that can't start leaves the stored token, until a caller needs mo
   new StandbyFiles(profile, key).writeBinding({ id: null } as never)
   pause(profile)
   expect(await printed(profile)).toMatchObject({ epoch: 1 })
+})
+
+test("a paired device asks right after an update from a release without the note", async () => {
+  const { as, desk, profile } = await paired()
+  const single = await loggedIn(as)
+  await single.session.close()
+  const mustAsk = (): Promise<unknown[]> =>
+    Promise.all(
+      [desk, profile, single.profile].map(async (one) => (await readStoredLogin(one)).mustAsk),
+    )
+  for (const one of [desk, profile, single.profile]) {
+    const { key, token } = await readStoredLogin(one)
+    const older = JSON.stringify({ ...token, hasAskNotes: undefined })
+    const storage = sqliteStorage(join(one, "state.db"))
+    storage.writeBlob("view", key.seal(Buffer.from(older), "view"))
+    storage.close()
+    rmSync(join(one, "asked"), { force: true })
+  }
+  expect(await mustAsk()).toEqual([true, true, false])
+
+  for (const one of [desk, profile]) {
+    const session = await open({ profile: one, waitForMember: false })
+    const before = starts()
+    await session.getToken()
+    expect(starts()).toBe(before + 1)
+    // The token is saved again once the member has applied its log.
+    if (one === desk) await session.catchUp()
+    await session.close()
+  }
+
+  expect(await mustAsk()).toEqual([false, false, false])
+  expect([desk, profile].map((one) => existsSync(join(one, "asked")))).toEqual([false, true])
 })
