@@ -38,7 +38,7 @@ async function refresh() {
 }
 
 const tabs = new BroadcastChannel("tabs")
-const commands = { refresh, reload: () => location.reload() }
+const commands = { show, refresh, reload: () => location.reload() }
 tabs.onmessage = ({ data }) => void commands[data]()
 function inAllTabs(command) {
   tabs.postMessage(command)
@@ -62,7 +62,10 @@ element("protected").onchange = () => {
 }
 
 if (location.pathname === "/callback") {
-  await users.signinCallback()
+  const { href } = location
   history.replaceState(null, "", "/")
-}
-await show()
+  await users.signinCallback(href).then(
+    () => inAllTabs("show"),
+    (error) => show(`The sign-in failed: ${error.message}`),
+  )
+} else await show()
