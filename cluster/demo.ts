@@ -26,6 +26,8 @@ import { toolArguments } from "./tool-arguments.ts"
  */
 const LIMIT_MS = 240_000
 const REDRAW_MS = 200
+/** npm passes on a Ctrl-C that the terminal has sent too. Signals this close, in ms, count as one. */
+const SAME_SIGNAL_MS = 1_000
 const NEXT = `
 Inject failures into five members in your browser:  npm run web
 Use quorate in your own application:                see README.md
@@ -85,12 +87,16 @@ async function main(): Promise<number> {
 
 /** The first signal ends the demonstration properly, the second one ends it at once. */
 function interruptible(run: Run): void {
+  let firstAtMs: number | null = null
   const end = (code: number, why: string): void => {
-    if (run.exitCode !== null) process.exit(code)
+    firstAtMs ??= performance.now()
+    if (performance.now() - firstAtMs > SAME_SIGNAL_MS) process.exit(code)
+    if (run.exitCode !== null) return
     run.exitCode = code
     run.stop.abort(new Error(why))
   }
   process.on("SIGINT", () => end(130, "interrupted"))
+  process.on("SIGHUP", () => end(129, "the terminal was closed"))
   process.on("SIGTERM", () => end(143, "terminated"))
   // The reader of stdout has gone, as in `npm start | head`.
   process.stdout.on("error", () => run.exitCode === null && end(141, "stdout was closed"))

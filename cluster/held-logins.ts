@@ -12,9 +12,10 @@ import type { HeldLogin, HeldLogins } from "./harness/protocol.ts"
 /**
  * Call this before a session is opened.
  *
- * @returns a function that returns the logins as of the session's last status.
+ * @returns a function that returns the logins, given the session's last status. That status stands
+ *   for the shared login while a committer hosts the member.
  */
-export function watchHeldLogins(): () => HeldLogins {
+export function watchHeldLogins(): (status: ClusterStatus) => HeldLogins {
   let logins: HeldLogins = { shared: null, standby: null }
   const original = Reflect.get(StatusReport.prototype, "status") as StatusReport["status"]
   StatusReport.prototype.status = function (this: StatusReport, since, token) {
@@ -24,7 +25,7 @@ export function watchHeldLogins(): () => HeldLogins {
     logins = { ...logins, [kind]: heldLogin(status, token) }
     return status
   }
-  return () => logins
+  return (status) => ({ ...logins, shared: logins.shared ?? heldLogin(status, null) })
 }
 
 function heldLogin(status: ClusterStatus, token: CurrentToken | null): HeldLogin {

@@ -30,7 +30,7 @@ let session: Session | null = null
 /** The token that this application uses. A server may reject it. */
 let held: Token | null = null
 let told = ""
-let heldLogins: (() => HeldLogins) | null = null
+let heldLogins: ((status: ClusterStatus) => HeldLogins) | null = null
 
 function tell(event: Event): void {
   // The channel may close before the message is sent. Then the parent has ended, and this process
@@ -47,7 +47,7 @@ function seenOf(status: ClusterStatus): MemberReport {
     stage: status.stage,
     cause: status.cause,
     role: status.role,
-    ...(heldLogins !== null && { raft: raftPosition(), logins: heldLogins() }),
+    ...(heldLogins !== null && { raft: raftPosition(), logins: heldLogins(status) }),
     quorum: status.quorum,
     voters: status.members.filter(({ role }) => role === "voter").map(({ name }) => name),
     standby: status.standby,

@@ -8,7 +8,7 @@ export interface Page {
   readonly headers: Headers
 }
 
-/** Values for the fields of the forms. Other fields keep the form's own values. */
+/** Values for the fields and named buttons of the forms. Other fields keep the form's own values. */
 export type Fields = Readonly<Record<string, string>>
 
 const STEPS_MAX = 20
@@ -58,9 +58,10 @@ export async function visit(
 
 function filled(form: string, fields: Fields): URLSearchParams {
   const body = new URLSearchParams()
-  for (const [input] of form.matchAll(/<input[^>]*>/g)) {
+  for (const [input] of form.matchAll(/<(?:input|button)[^>]*>/g)) {
     const name = attributeOf(input, "name")
-    if (name !== null) body.set(name, fields[name] ?? attributeOf(input, "value") ?? "")
+    if (name === null || (input.startsWith("<button") && !(name in fields))) continue
+    body.set(name, fields[name] ?? attributeOf(input, "value") ?? "")
   }
   return body
 }

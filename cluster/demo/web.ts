@@ -89,17 +89,11 @@ function pictureSource(
   names: readonly string[],
 ): () => Omit<DemoPicture, "format"> {
   const orders = allOrders(names)
-  /** The token's life, from the moment when the page first showed it. */
-  let life = { fromMs: 0, untilMs: 0 }
   return () => {
     const model = playground.model()
-    const { expiresAtMs, nowMs } = model
-    // Members differ by some ms about the same token.
-    if (expiresAtMs !== null && Math.abs(expiresAtMs - life.untilMs) > 1_000)
-      life = { fromMs: nowMs, untilMs: expiresAtMs }
     return {
       ...viewOf(model),
-      life: expiresAtMs === null ? null : { ...life, untilMs: expiresAtMs },
+      failure: playground.failure,
       log: playground.log.lines,
       story: playground.events.story,
       refreshes: playground.events.refreshes,
@@ -110,15 +104,14 @@ function pictureSource(
   }
 }
 
-/** @throws QuorateError with a message in the page's language. */
+/** @throws QuorateError if the action isn't possible, or has failed. */
 async function act(playground: Playground, sent: unknown, names: readonly string[]): Promise<void> {
   const order = parseOrder(sent, names)
   try {
     await playground.act(order)
   } catch (error) {
     if (!(error instanceof ActionError)) throw error
-    const language = (sent as { readonly language?: unknown }).language === "zh" ? "zh" : "en"
-    const message = textOf(language, `failed.${error.reason}`, { who: error.who })
+    const message = textOf("en", `failed.${error.reason}`, { who: error.who })
     throw new QuorateError("USAGE", "usage", message)
   }
 }

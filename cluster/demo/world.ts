@@ -3,11 +3,12 @@
  * authorization server.
  */
 
-import { globSync, mkdtempSync } from "node:fs"
+import { globSync, mkdtempSync, rmSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
+import { tryOrNull } from "../../src/core/base/errors.ts"
 import type { TokenResponse } from "../../src/core/oauth/types.ts"
 import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
 import { publicKeyFromMemberId } from "../../src/core/refresh/state/member-id.ts"
@@ -61,6 +62,7 @@ export class World {
     this.#links = links
     // The directory gets the mode 0700.
     this.#folder = mkdtempSync(join(tmpdir(), "quorate-demo-"))
+    process.once("exit", this.#removeFolder)
     // quorate keeps some notes outside the profiles. Put those of the demonstration in its
     // directory, so that they are deleted too.
     process.env["XDG_STATE_HOME"] = this.#folder
@@ -262,7 +264,12 @@ export class World {
     await Promise.allSettled([this.#links.close(), this.account.close()])
     // Windows can't delete the files that a refresh worker still has open.
     await rm(this.#folder, { recursive: true, force: true, maxRetries: 20 }).catch(() => {})
+    process.off("exit", this.#removeFolder)
   }
+
+  /** The folder has keys, so a process that exits without `close` deletes what it can. */
+  readonly #removeFolder = (): void =>
+    void tryOrNull(() => rmSync(this.#folder, { recursive: true, force: true }))
 
   #watch(member: Member): void {
     const { seen, token } = member

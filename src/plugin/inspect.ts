@@ -1,9 +1,12 @@
 /** For packages: what the log in a profile's store says, without opening a session. */
 
-import { auditLine, type EntryOrigin, type EntrySummary } from "../core/refresh/state/audit-log.ts"
+import { applySigned } from "../core/refresh/state/apply-signed.ts"
+import { type AuditRow, auditRows } from "../core/refresh/state/audit-log.ts"
+import { nodeCrypto } from "../io/crypto/node-crypto.ts"
 import { sqliteView } from "../io/storage/sqlite.ts"
-import { decodeEntry, decodeState } from "../io/wire/entries.ts"
-import { decodeSigned, readAuditLine } from "../io/wire/signed.ts"
+import { decodeProposal } from "../io/wire/proposal-name.ts"
+import { readEntry } from "../member/state/signed-entries.ts"
+import { stateOf } from "../session/profile/state/inspect.ts"
 
 export {
   inspectProfile,
@@ -13,31 +16,31 @@ export {
   wasAdmitted,
 } from "../session/profile/state/inspect.ts"
 
-export type AuditEvent = EntrySummary & EntryOrigin
+export type { ProfileFacts } from "../session/profile/state/inspect.ts"
+
+export interface AuditEvent extends AuditRow {
+  /** True if the line is committed. The store doesn't say that of the lines after its snapshot. */
+  readonly isInSnapshot: boolean
+}
 
 /**
- * Returns the events, oldest first, or null if the store was never initialised. The newest ones may
- * not be committed, and no signature is checked. Another process may write to the store meanwhile.
+ * Returns the audit log, oldest line first. It has only entries that had an effect, and is empty
+ * until the member's first snapshot. Another process may write to the store meanwhile.
  *
  * @throws if the store can't be read.
  */
-export function readAuditEvents(stateDb: string): readonly AuditEvent[] | null {
+export function readAuditEvents(stateDb: string): readonly AuditEvent[] {
   const persisted = sqliteView(stateDb).load()
-  if (persisted === null) return null
-  const { entries, snapshot } = persisted
-  const auditLog = snapshot.data.length === 0 ? null : decodeState(snapshot.data).auditLog
-  const texts = [...(auditLog?.older ?? []), ...(auditLog?.lines ?? [])].map(({ text }) => text)
-  const later = entries.flatMap((stored) => (stored.type === "app" ? auditTextOf(stored.data) : []))
-  return [...texts, ...later].map(readAuditLine).filter((line) => line !== null)
-}
-
-/** Returns the text of an entry, or nothing for an entry of a newer version. */
-function auditTextOf(data: Uint8Array): readonly string[] {
-  try {
-    const { entry, mark } = decodeSigned(data)
-    return [auditLine(decodeEntry(entry, mark.level), mark, "unchecked")]
-  } catch {
-    return []
+  const snapshot = stateOf(persisted, stateDb)
+  if (persisted === null || snapshot === null) return []
+  let state = snapshot
+  for (const entry of persisted.entries.filter((one) => one.type === "app")) {
+    const signed = readEntry(entry.data, state.clusterId, nodeCrypto)
+    const context = { index: entry.index, proposal: decodeProposal(entry.id) }
+    if (signed !== null) state = applySigned(state, signed, context, nodeCrypto.digest).state
   }
+  const known = new Set([...snapshot.auditLog.older, ...snapshot.auditLog.lines])
+  return [...state.auditLog.older, ...state.auditLog.lines].flatMap((line) =>
+    auditRows([line]).map((row) => ({ ...row, isInSnapshot: known.has(line) })),
+  )
 }
-export type { ProfileFacts } from "../session/profile/state/inspect.ts"

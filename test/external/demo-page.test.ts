@@ -233,23 +233,23 @@ test.each(SEEDS)("the page stays true during the random buttons of seed %i", asy
   expect(exceptions).toEqual([])
 })
 
-test("an error stays, a double click acts once, and a reload stops no action", async () => {
+test("an error stays while it is true, a double click acts once, and a reload stops no action", async () => {
   const { playground } = await openDemo(["laptop", "desktop", "mini"])
   const act = vi.spyOn(playground, "act")
-  const hasError = () => page.evaluate(`${element("#failure")}.checkVisibility()`)
+  const hasError = () => page.evaluate(`${element("#side .failure")}.checkVisibility()`)
 
   await select("mini")
   await doubleClick("kill")
   await shows("#story", "You killed mini")
   await press("cut")
-  await shows("#failure", "mini is absent")
+  await shows("#side .failure", "mini is absent")
   expect(act.mock.calls.map(([order]) => order.do)).toEqual(["kill", "cut"])
+
+  expect([await hasError(), await focused()]).toEqual([true, "cut"])
 
   await press("lose-quorum")
   await shows("#stage", "Quorum lost")
-  expect(await hasError()).toBe(true)
-  await page.evaluate(`${element("#dismiss")}.click()`)
-  expect([await hasError(), await focused()]).toEqual([false, "cut"])
+  expect(await hasError()).toBe(false)
 
   await press("restore")
   await vi.waitFor(() => expect(act).toHaveBeenLastCalledWith({ do: "restore" }), PATIENCE)

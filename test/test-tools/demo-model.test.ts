@@ -199,6 +199,38 @@ test("the wait after a resend is explained, and its barrier is no logout", () =>
   expect(line.kind).toBe("barrier")
 })
 
+test("a pause shows its time left before any member wants a refresh, and ends with its login", () => {
+  const detail = (epoch: number, nowMs: number): string | null => {
+    const pause = { epoch, generation: 3, untilMs: 8_000 }
+    return viewOf(modelOf({ ...factsOf({}, nowMs), pause }, null)).said.en.detail
+  }
+
+  expect([detail(1, 1_000), detail(1, 5_500)].map((one) => /\d+ s/.exec(one ?? "")?.[0])).toEqual([
+    "7 s",
+    "3 s",
+  ])
+  expect([detail(1, 8_000), detail(0, 1_000)].join()).not.toContain("resend")
+})
+
+test("a member with an older token isn't shown as ready", () => {
+  const { members } = viewOf(model({ c: { shared: { generation: 1 } } }))
+
+  expect(members.map(({ stage }) => stage)).toEqual(["ready", "ready", null, "ready", "ready"])
+})
+
+test("a token's life begins when a member first has it", () => {
+  const later = modelOf(factsOf({}, 5_000), model({}))
+
+  expect(viewOf(later).life).toEqual({ fromMs: NOW_MS, untilMs: 9_000 })
+})
+
+test("a member that a committer hosts can lead, unless another leads a known term", () => {
+  const hosted = { raft: undefined }
+
+  expect(model({ a: hosted }).leader).toBe("a")
+  expect(model({ a: hosted, b: { role: "leader" } }).leader).toBe("b")
+})
+
 test("each refresh of the server is one event, timed until a member has its token", () => {
   const events = new Events()
   const issue = (token: number, successor: number, access: string, atMs: number): void =>

@@ -8,9 +8,12 @@
 
 import type { Config, Entry, PersistedState } from "../../../src/core/raft/types.ts"
 import { isBarrier } from "../../../src/core/refresh/barrier.ts"
+import { lockBlockedUntilMs } from "../../../src/core/refresh/planner/resend-rules.ts"
 import type { LogEntry } from "../../../src/core/refresh/types.ts"
 import { sqliteView } from "../../../src/io/storage/sqlite.ts"
+import { decodeState } from "../../../src/io/wire/entries.ts"
 import { decodeEntryWithoutSignature } from "../../../src/io/wire/signed.ts"
+import type { Pause } from "./model.ts"
 import type { Line } from "./picture.ts"
 
 const LINES_MAX = 24
@@ -19,6 +22,8 @@ export class DashboardLog {
   readonly #disks: ReadonlyMap<string, string>
   readonly #nameOf: (id: string) => string | null
   readonly #lines = new Map<string, Line>()
+  #snapshotIndex = 0
+  #pause: Pause | null = null
 
   /** @param disks the `state.db` of each member. */
   constructor(disks: ReadonlyMap<string, string>, nameOf: (id: string) => string | null) {
@@ -31,6 +36,11 @@ export class DashboardLog {
       ...line,
       who: line.who && this.#nameOf(line.who),
     }))
+  }
+
+  /** The pause after a resend, according to the newest snapshot. */
+  get pause(): Pause | null {
+    return this.#pause
   }
 
   /** Reads all disks. If a store can't be read now, its last state stays. */
@@ -59,6 +69,12 @@ export class DashboardLog {
   }
 
   #add({ entries, snapshot }: PersistedState): void {
+    if (snapshot.index > this.#snapshotIndex && snapshot.data.length > 0) {
+      const state = decodeState(snapshot.data)
+      const generation = state.pair?.generation ?? 0
+      this.#snapshotIndex = snapshot.index
+      this.#pause = { epoch: state.epoch, generation, untilMs: lockBlockedUntilMs(state) }
+    }
     let { config } = snapshot
     for (const entry of entries) {
       const key = keyOf(entry)

@@ -15,9 +15,15 @@ export interface MemberFacts {
   readonly seen: MemberReport | null
 }
 
+/** After a resend, no member may refresh the token pair that it brought, for a while. */
+export interface Pause extends Pick<HeldLogin, "epoch" | "generation"> {
+  readonly untilMs: number
+}
+
 export interface Facts {
   readonly members: readonly MemberFacts[]
   readonly isServerOnline: boolean
+  readonly pause?: Pause | null
   readonly nowMs: number
 }
 
@@ -51,6 +57,10 @@ export interface Model extends Omit<Facts, "members"> {
   /** When that token expires. Null if there is none. */
   readonly expiresAtMs: number | null
   readonly hasValidToken: boolean
+  /** When that token first appeared in a model. */
+  readonly tokenSinceMs: number
+  /** How long refreshes of the shared login still pause, in ms. 0 if they don't. */
+  readonly pauseLeftMs: number
   /** The member that has the refresh lock of the shared login. */
   readonly holder: string | null
   /** Null if there is a quorum, or if no member is running. */
@@ -73,6 +83,8 @@ export function modelOf(facts: Facts, before: Model | null): Model {
   const isOnStandby = !hasQuorum && focus?.seen.standby === "active"
   const expiresAtMs = (isOnStandby ? focus.seen.expiresAtMs : focus?.shared.expiresAtMs) ?? null
   const hasValidToken = expiresAtMs !== null && expiresAtMs > facts.nowMs
+  // Members differ by some ms about the same token.
+  const isSameToken = Math.abs((expiresAtMs ?? 0) - (before?.expiresAtMs ?? 0)) <= 1_000
   const model = {
     ...facts,
     members,
@@ -84,6 +96,8 @@ export function modelOf(facts: Facts, before: Model | null): Model {
     isOnStandby,
     expiresAtMs,
     hasValidToken,
+    tokenSinceMs: isSameToken && before !== null ? before.tokenSinceMs : facts.nowMs,
+    pauseLeftMs: focus === null ? 0 : pauseLeftMs(facts, focus.shared),
     // A standby login has a lock of its own, which is not in the Raft log.
     holder: focus === null || focus.seen.standby === "active" ? null : focus.seen.holder,
     step: hasQuorum || focus === null ? null : stepOf(focus.seen, hasValidToken),
@@ -93,6 +107,11 @@ export function modelOf(facts: Facts, before: Model | null): Model {
 
 export function hasStandbyLogin({ standby }: MemberReport): boolean {
   return standby === "active" || standby === "ready"
+}
+
+function pauseLeftMs({ nowMs, pause }: Facts, { epoch, generation }: HeldLogin): number {
+  const applies = pause?.epoch === epoch && pause.generation === generation
+  return applies ? Math.max(0, pause.untilMs - nowMs) : 0
 }
 
 function memberOf({ harm, name, seen }: MemberFacts): ModelMember {
@@ -128,10 +147,15 @@ function raftOf(running: readonly RunningMember[], voters: readonly string[]): R
   }
 }
 
-/** A leader of an earlier term is deposed, even if it hasn't heard of that yet. */
+/**
+ * A leader of an earlier term is deposed, even if it hasn't heard of that yet. A member that a
+ * committer hosts reports no term.
+ */
 function leaderOf(connected: readonly RunningMember[]): string | null {
   const term = termOf(connected)
-  const leader = connected.find(({ seen }) => seen.role === "leader" && seen.raft?.term === term)
+  const leader = connected
+    .filter(({ seen }) => seen.role === "leader" && (seen.raft?.term ?? term) === term)
+    .toSorted((a, b) => termOf([b]) - termOf([a]))[0]
   return leader?.name ?? null
 }
 
@@ -175,7 +199,8 @@ function situationOf(
   if (leader === null && connected.some(seeksLeader)) return "electing"
   if (holder !== null && !connected.some(({ name }) => name === holder)) return "blocked"
   if (focus.shared.isInDoubt) return "doubt"
-  if (connected.some(({ shared }) => shared.cause === "earlier_request")) return "held"
+  const isHeld = connected.some(({ shared }) => shared.cause === "earlier_request")
+  if (isHeld || model.pauseLeftMs > 0) return "held"
   if (leader === null) return "idle"
   return model.hasValidToken ? "ready" : "refreshing"
 }

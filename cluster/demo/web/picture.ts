@@ -44,7 +44,7 @@ export type Situation =
   /** The holder of the refresh lock is absent. */
   | "blocked"
   | "doubt"
-  /** A refresh is wanted, but the request before a resend may still arrive. */
+  /** Refreshes pause, because the request before a resend may still arrive. */
   | "held"
   | "offline"
   /** The shared login can't be refreshed any more. */
@@ -71,10 +71,19 @@ export interface DemoPicture extends DashboardState {
   readonly unavailable: readonly string[]
   /** The actions that are in progress, likewise. */
   readonly busy: readonly string[]
+  /** Why the user's last action has failed, while that is still true. */
+  readonly failure: Failure | null
   /** Oldest first. */
   readonly log: readonly Line[]
   /** The authorization server's own counters. */
   readonly server: Server
+}
+
+export interface Failure {
+  readonly action: Order["do"]
+  /** The page's texts have it as `failed.REASON`. */
+  readonly reason: string
+  readonly who: string | null
 }
 
 export interface Raft {

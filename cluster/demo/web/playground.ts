@@ -13,7 +13,7 @@ import { Events } from "./events.ts"
 import { DashboardLog } from "./log.ts"
 import { hasStandbyLogin, type Model, modelOf } from "./model.ts"
 import { ActionError, obstacleTo, type Reason } from "./orders.ts"
-import { type Harm, keyOfOrder, type Order, type Server } from "./picture.ts"
+import { type Failure, type Harm, keyOfOrder, type Order, type Server } from "./picture.ts"
 
 /** How often an application asks for its token. */
 const USE_EVERY_MS = 1_000
@@ -46,6 +46,7 @@ export class Playground {
   readonly #use: NodeJS.Timeout
   readonly #usualLifeSeconds: number
   #model: Model | null = null
+  #failure: { readonly shown: Failure; readonly holds: (model: Model) => boolean } | null = null
   #logReadAtMs = -Infinity
   #isOpen = false
   #isOnline = true
@@ -103,13 +104,19 @@ export class Playground {
       seen,
       harm: this.#harmed.get(name) ?? null,
     }))
-    const facts = { members, isServerOnline: this.#isOnline, nowMs: Date.now() }
+    const facts = {
+      members,
+      isServerOnline: this.#isOnline,
+      pause: this.log.pause,
+      nowMs: Date.now(),
+    }
     const model = (this.#model = modelOf(facts, this.#model))
     const { familiesRevoked, replays } = this.#server.counters()
     if (replays > this.#told.replays) this.events.add("resent", model.nowMs)
     if (familiesRevoked > this.#told.familiesRevoked) this.events.add("reused", model.nowMs)
     this.#told = { replays, familiesRevoked }
     this.events.received(model, this.log.lines)
+    if (this.#failure?.holds(model) === false) this.#failure = null
     if (this.#isOpen) this.events.modelChanged(model)
     return model
   }
@@ -129,6 +136,10 @@ export class Playground {
     return [...this.#busy]
   }
 
+  get failure(): Failure | null {
+    return this.#failure?.shown ?? null
+  }
+
   server(): Server {
     const { familiesRevoked, minted, posts, refreshes, replays } = this.#server.counters()
     const logins = minted + this.#standbyLogins
@@ -144,18 +155,35 @@ export class Playground {
 
   /** @throws ActionError if the action isn't possible, or has failed. */
   async act(order: Order): Promise<void> {
+    const key = keyOfOrder(order)
+    const obstacleIn = (model: Model): Reason | null =>
+      this.#busy.has(key) ? "busy" : this.obstacleTo(order, model)
     const model = this.model()
-    const reason = this.#busy.has(keyOfOrder(order)) ? "busy" : this.obstacleTo(order, model)
-    if (reason !== null) throw new ActionError(reason, order.who ?? model.focus?.name ?? null)
-    this.#busy.add(keyOfOrder(order))
+    const reason = obstacleIn(model)
+    if (reason !== null) {
+      const error = new ActionError(reason, order.who ?? model.focus?.name ?? null)
+      this.#fail(order, error, (later) => obstacleIn(later) === reason)
+    }
+    this.#failure = null
+    this.#busy.add(key)
     try {
       await this.#carryOut(order, model)
-    } catch (error) {
-      throw error instanceof ActionError ? error : new ActionError("unfinished", null)
+    } catch (cause) {
+      const error = cause instanceof ActionError ? cause : new ActionError("unfinished", null)
+      // A new token shows that the cluster works again.
+      const { tokenSinceMs } = this.model()
+      this.#fail(order, error, (later) => later.tokenSinceMs === tokenSinceMs)
     } finally {
-      this.#busy.delete(keyOfOrder(order))
+      this.#busy.delete(key)
       this.update()
     }
+  }
+
+  /** Throws the error, and shows it until the next action or for as long as it `holds`. */
+  #fail(order: Order, error: ActionError, holds: (model: Model) => boolean): never {
+    this.#failure = { shown: { action: order.do, reason: error.reason, who: error.who }, holds }
+    this.#changed()
+    throw error
   }
 
   async close(): Promise<void> {
@@ -168,7 +196,8 @@ export class Playground {
     const { world } = this
     switch (order.do) {
       case "ask":
-        return this.#ask(order.who)
+        if (await this.#ask(order.who)) return undefined
+        throw new ActionError("no-token", order.who)
       case "cut":
         world.cut(order.who)
         return this.#set(order.who, "cut", "cut")
@@ -206,12 +235,12 @@ export class Playground {
     }
   }
 
-  async #ask(who: string): Promise<void> {
+  /** Returns false if the member got no new token in time. */
+  async #ask(who: string): Promise<boolean> {
     this.#did("asked", who)
     const answer = await this.world.get(this.world.member(who), "force", PATIENCE_MS)
-    if (typeof answer !== "string") return
-    this.events.add("unanswered", Date.now(), { who })
-    throw new ActionError("no-token", who)
+    if (typeof answer === "string") this.events.add("unanswered", Date.now(), { who })
+    return typeof answer !== "string"
   }
 
   #kill(who: string): Promise<void> {
@@ -219,7 +248,7 @@ export class Playground {
     return this.world.member(who).kill()
   }
 
-  /** Also asks for a new token, because an idle cluster holds no election. */
+  /** Also asks for a new token, because an idle cluster holds no election. That token may wait. */
   async #killLeader(leader: string): Promise<void> {
     await this.#kill(leader)
     const { focus, hasQuorum } = this.model()

@@ -13,7 +13,7 @@ import type { DemoMember, DemoPicture, Situation } from "./picture.ts"
 
 type View = Omit<
   DemoPicture,
-  "busy" | "format" | "life" | "log" | "refreshes" | "server" | "story" | "unavailable"
+  "busy" | "failure" | "format" | "log" | "refreshes" | "server" | "story" | "unavailable"
 >
 
 /** The stage whose colour each situation has. */
@@ -44,6 +44,10 @@ export function viewOf(model: Model): View {
     epoch: focus?.shared.epoch ?? 0,
     generation: focus?.shared.generation ?? 0,
     isOnStandby,
+    life:
+      model.expiresAtMs === null
+        ? null
+        : { fromMs: model.tokenSinceMs, untilMs: model.expiresAtMs },
     quorum: hasQuorum,
     leader,
     holder,
@@ -56,7 +60,8 @@ export function viewOf(model: Model): View {
 
 function headlineOf(model: Model, language: Language): StageDisplayText {
   const { focus, holder, members, situation, step } = model
-  const values = { ...model.raft, count: members.length, who: focus?.name ?? null, holder }
+  const seconds = Math.ceil(model.pauseLeftMs / 1_000)
+  const values = { ...model.raft, count: members.length, who: focus?.name ?? null, holder, seconds }
   const text = (word: string): string => textOf(language, word, values)
   return {
     title: text(`title.${situation}`),
@@ -78,6 +83,9 @@ function viewOfMember({ name, seen, state }: ModelMember, model: Model): DemoMem
   const { configuration, focus, nowMs } = model
   const shared = focus === null ? null : (seen?.logins?.shared ?? null)
   const hasOldLogin = shared !== null && shared.epoch < (focus?.shared.epoch ?? 0)
+  const isBehind = hasOldLogin || (shared?.generation ?? 0) < (focus?.shared.generation ?? 0)
+  const stage = seen === null ? null : ownStage(name, seen, nowMs)
+  const isOnStandby = seen?.standby === "active"
   return {
     id: name,
     name,
@@ -86,8 +94,9 @@ function viewOfMember({ name, seen, state }: ModelMember, model: Model): DemoMem
     ...(focus !== null && { isVoter: configuration.voters.includes(name) }),
     generation: hasOldLogin ? null : (shared?.generation ?? null),
     hasOldLogin,
-    stage: seen === null ? null : ownStage(name, seen, nowMs),
-    isOnStandby: seen?.standby === "active",
+    // Without a stage, the page compares the generations.
+    stage: stage === "ready" && isBehind && !isOnStandby ? null : stage,
+    isOnStandby,
     state,
   }
 }

@@ -145,7 +145,9 @@ test("on Windows the page refuses to freeze, and ends properly", { tags: "full" 
     })
     expect(await response.text()).toContain("which Windows doesn't have")
   }
+  // Ctrl-C arrives from the terminal, and again from npm.
   child.kill("SIGINT")
+  setTimeout(() => child.kill("SIGINT"), 5)
 
   expect(await exit).toEqual([130, null])
   expect(await stdout).toContain("Skipped: Freeze and Suspend")

@@ -53,9 +53,11 @@ test(
     const { leader, raft } = await seen((one) => one.leader !== null && one.generation === 1)
     expect(await order({ do: "kill", who: leader ?? "" })).toBe(200)
     expect(await order({ do: "freeze", who: leader ?? "" })).toBe(400)
+    await seen((one) => one.failure?.reason === "is-down")
     expect(await order({ do: "stampede" })).toBe(200)
     const after = await seen((one) => one.generation === 2 && one.leader !== leader)
 
+    expect(after.failure).toBeNull()
     expect(after.members.find(({ id }) => id === leader)?.state).toBe("killed")
     expect(after.server).toMatchObject({ refreshes: 1, replays: 0, familiesRevoked: 0 })
     await seen((one) => (one.raft?.term ?? 0) > (raft?.term ?? Infinity))

@@ -16,7 +16,7 @@ const EN = {
   doorHow:
     "npm run web printed an address that contains this page's key. A new tab needs all of it.",
   wrong: "This address is from an earlier run of the demo.",
-  away: "The demo is not responding. Trying again...",
+  away: "The demo has stopped, or is not responding. Trying again...",
   members: "Members",
   member: "Member",
   selected: "Actions for {who}",
@@ -57,7 +57,8 @@ const EN = {
   "detail.doubt": "No response arrived, so the server may have used up the refresh token",
   "advice.doubt": "If no resend recovers the new token, press “Log in again”.",
   "title.held": "The next refresh has to wait",
-  "detail.held": `After a resend, no member refreshes for ${HOLD_SECONDS} s, because the first request might still arrive`,
+  "detail.held":
+    "After a resend, no member refreshes for another {seconds} s, because the first request might still arrive",
   "advice.held": "Wait, or press “Log in again”.",
   "title.offline": "The authorization server is offline",
   "detail.offline": "Members serve the access token until it expires, and retry with backoff",
@@ -211,7 +212,7 @@ const ZH: typeof EN = {
   door: "请打开终端中的地址",
   doorHow: "npm run web 输出的地址含有本页面的密钥。新标签页需要完整的地址。",
   wrong: "此地址来自之前运行的演示。",
-  away: "演示程序没有应答，正在重试…",
+  away: "演示程序已停止或没有应答，正在重试…",
   members: "成员",
   member: "成员",
   selected: "对 {who} 的操作",
@@ -248,7 +249,8 @@ const ZH: typeof EN = {
   "detail.doubt": "没有收到响应，服务器可能已经消耗了刷新令牌",
   "advice.doubt": "如果重发未能取回新令牌，请按“重新登录”。",
   "title.held": "下一次刷新需要等待",
-  "detail.held": `重发之后 ${HOLD_SECONDS} 秒内任何成员都不会刷新，因为第一个请求仍可能到达`,
+  "detail.held":
+    "由于发生过重发，接下来 {seconds} 秒内任何成员都不会刷新，因为第一个请求仍可能到达",
   "advice.held": "请等待，或按“重新登录”。",
   "title.offline": "授权服务器已离线",
   "detail.offline": "成员继续提供访问令牌直到其过期，并退避重试",

@@ -13,6 +13,8 @@ export interface ClusterView {
   readonly stage: Stage
   readonly quorum: boolean
   readonly holder: string | null
+  /** Whether this device has a standby login. Absent if that isn't known. */
+  readonly hasStandby?: boolean | undefined
   /** The life of the access token, or null if there is no token. */
   readonly life: { readonly untilMs: number } | null
   readonly members: readonly Pick<Member, "id" | "isVoter" | "state">[]
@@ -73,6 +75,7 @@ export class ActivityLog {
     if (before === null) return
     this.#members(before, view, atMs)
     this.#quorum(view, atMs)
+    if (before.hasStandby === false && view.hasStandby === true) this.addNews("standby", atMs)
     if (state !== this.#state) this.addNews(this.#state, atMs)
   }
 
@@ -135,6 +138,7 @@ export class ActivityLog {
       number: null,
       ms: null,
       ours: false,
+      isObserved: true,
       ...more,
       what,
       atMs,

@@ -1,12 +1,12 @@
 /**
- * Reads from the member's store what happened to the login before the page was opened: logins,
- * refreshes, and devices that came or went. The primary process may write to the store at the same
- * time. Decides which entries of the audit log a visitor sees. `quorate audit` prints and checks
- * all of them.
+ * Reads from the member's audit log what happened to the login: logins, refreshes, and devices that
+ * came or went. The primary process may write to the store at the same time. Decides which lines a
+ * visitor sees, and from when on. `quorate audit` prints and checks all of them.
  */
 
+import type { ClusterStatus } from "#api/types"
+import { tryOrNull } from "#base/errors"
 import { type AuditEvent, readAuditEvents } from "#plugin/inspect"
-import { ACTIVITY_ENTRIES_MAX } from "./activity-log.ts"
 import type { Event, ActivityEntry } from "./page/picture.ts"
 
 const EVENTS: Readonly<Record<string, Event>> = {
@@ -14,41 +14,90 @@ const EVENTS: Readonly<Record<string, Event>> = {
   logout: "logout",
   result: "refreshed",
   inherit: "refreshed",
+  rejected: "rejected",
   admit: "joined",
   remove: "removed",
   renounce: "renounced",
+  recover: "recovered",
 }
 
-/** Returns the oldest event first, or null if the store can't be read now. */
-export function historyOf(stateDb: string): readonly ActivityEntry[] | null {
-  try {
-    const events = readAuditEvents(stateDb)
-    return events && newsOf(events)
-  } catch {
-    return null
+export class History {
+  readonly #stateDb: string
+  /** The name of each member that was seen, because a founder has no line with its name. */
+  readonly #names = new Map<string, string>()
+  #shown: readonly AuditEvent[] = []
+  /** The status for which the store has nothing more to show. Null if it may have. */
+  #completeFor: string | null = null
+
+  constructor(stateDb: string) {
+    this.#stateDb = stateDb
+  }
+
+  /** Returns the committed events, oldest first. */
+  events(status: ClusterStatus): readonly ActivityEntry[] {
+    const { cause, epoch, generation, holder, members, stage } = status
+    for (const { id, name } of members) this.#names.set(id, name)
+    const devices = members.map(({ capability, id }) => id + capability)
+    const now = [cause, epoch, generation, holder, stage, ...devices].join()
+    if (now !== this.#completeFor) this.#completeFor = this.#read(status) ? now : null
+    return this.#shown.map((line, at) => {
+      const what = EVENTS[line.what] ?? line.what
+      const who = line.member ?? line.by
+      return {
+        id: -1 - at,
+        atMs: line.atMs,
+        what,
+        who: this.#names.get(who) ?? who,
+        number: what === "refreshed" ? line.generation : line.epoch,
+        ms: null,
+        ours: false,
+      }
+    })
+  }
+
+  /** Returns when a token was issued, in the server's time. Null if the log doesn't say. */
+  issuedAtMs({ epoch, generation }: ClusterStatus): number | null {
+    const line = this.#shown.findLast((one) => one.epoch === epoch && one.generation === generation)
+    return line?.atMs ?? null
+  }
+
+  /** Returns false if the store has to be read again, even if the status stays the same. */
+  #read(status: ClusterStatus): boolean {
+    const lines = tryOrNull(() => readAuditEvents(this.#stateDb))?.filter(
+      ({ what }) => what in EVENTS,
+    )
+    if (lines === undefined) return false
+    for (const { by, member, name } of lines) if (name !== null) this.#names.set(member ?? by, name)
+    const last = this.#shown.at(-1)
+    const wasShown = ({ atMs, digest }: AuditEvent): boolean =>
+      digest === last?.digest && atMs === last.atMs
+    // All entries before a committed one are committed too (Raft §5.3).
+    const end = lines.findLastIndex(
+      (line) => line.isInSnapshot || wasShown(line) || showsEffect(status, line),
+    )
+    this.#shown = lines.slice(0, end + 1)
+    return lines.length > 0 && this.#shown.length === lines.length
   }
 }
 
-function newsOf(lines: readonly AuditEvent[]): readonly ActivityEntry[] {
-  const names = new Map(lines.map(({ member, name }) => [member, name]))
-  const seen = new Set<string>()
-  const news = lines.flatMap(
-    ({ atMs, by, epoch, generation, member, what }): readonly ActivityEntry[] => {
-      const event = EVENTS[what]
-      // Show each token only once, although two members may report it.
-      const key = [event, epoch, generation, generation === null ? `${member} ${atMs}` : ""].join(
-        " ",
-      )
-      if (event === undefined || seen.has(key)) return []
-      seen.add(key)
-      const who = member ?? by
-      const number = event === "refreshed" ? generation : epoch
-      return [
-        { id: 0, atMs, what: event, who: names.get(who) ?? who, number, ms: null, ours: false },
-      ]
-    },
-  )
-  return news
-    .slice(-ACTIVITY_ENTRIES_MAX)
-    .map((item, at) => ({ ...item, id: -ACTIVITY_ENTRIES_MAX + at }))
+/**
+ * True if the member has applied this line. A status may show a logout before its commit, or the
+ * numbers of a standby login. So a change of the token pair waits for its snapshot, which follows
+ * at once.
+ */
+function showsEffect(status: ClusterStatus, { by, member, what }: AuditEvent): boolean {
+  const { cause, holder, members, stage, standby } = status
+  const device = members.find(({ id }) => id === (member ?? by))
+  switch (what) {
+    case "admit":
+      return device !== undefined
+    case "remove":
+      return device === undefined ? members.length > 0 : device.self && cause === "removed"
+    case "renounce":
+      return device?.capability === "witness"
+    case "rejected":
+      return holder === null && (stage === "relogin" || standby === "active")
+    default:
+      return false
+  }
 }

@@ -13,7 +13,7 @@ import type { Duplex } from "node:stream"
 import { type WebSocket, WebSocketServer } from "ws"
 
 import { pageFile } from "./files.ts"
-import { FORMAT, type DashboardState } from "./page/picture.ts"
+import { FORMAT, HEARTBEAT_MS, type DashboardState } from "./page/picture.ts"
 import {
   offeredProtocols,
   checkHostHeader,
@@ -34,7 +34,10 @@ import { readLimitedBody } from "../request.ts"
 /** Provides what the page shows. */
 export interface DashboardDataSource {
   look(): Omit<DashboardState, "format">
-  /** Calls `changed` when there may be something new to show. Returns a function that ends this. */
+  /**
+   * Calls `changed` when there may be something new to show, and at least once a second. Returns a
+   * function that ends this.
+   */
   watch(changed: () => void): () => void
   /**
    * Carries out a user's action. Null if this dashboard only shows things.
@@ -72,6 +75,7 @@ export class Dashboard {
   readonly #sockets = createWebSocketServer(SUBPROTOCOL)
   readonly #passes = new WeakMap<WebSocket, string>()
   #lastSent = ""
+  #lastSentAtMs = 0
   #timer: NodeJS.Timeout | null = null
   #unwatch: (() => void) | null = null
 
@@ -124,7 +128,7 @@ export class Dashboard {
     const text = this.#look()
     // If other pages are open, keep the last state that was sent, because they may not have this
     // one yet.
-    if (this.#sockets.clients.size === 1) this.#lastSent = text
+    if (this.#sockets.clients.size === 1) this.#noteSent(text)
     socket.send(timed(text))
   }
 
@@ -141,19 +145,23 @@ export class Dashboard {
 
   #sendPicture(): void {
     this.#timer = null
+    // A key may be revoked while the page is open.
+    for (const socket of this.#sockets.clients)
+      if (!this.#access.admits(this.#passes.get(socket) ?? "")) socket.close(1_008)
     const text = this.#look()
-    if (text === this.#lastSent) return
-    const sockets = [...this.#sockets.clients]
+    if (text === this.#lastSent && performance.now() - this.#lastSentAtMs < HEARTBEAT_MS) return
+    const sockets = [...this.#sockets.clients].filter((one) => one.readyState === one.OPEN)
     // All pages wait for the slowest one. There are usually one or two.
     if (sockets.some(({ bufferedAmount }) => bufferedAmount > UNREAD_BYTES_MAX))
       return this.#sendSoon()
-    this.#lastSent = text
+    this.#noteSent(text)
     const frame = timed(text)
-    for (const socket of sockets) {
-      // A key may be revoked while the page is open.
-      if (this.#access.admits(this.#passes.get(socket) ?? "")) socket.send(frame)
-      else socket.close(1_008)
-    }
+    for (const socket of sockets) socket.send(frame)
+  }
+
+  #noteSent(text: string): void {
+    this.#lastSent = text
+    this.#lastSentAtMs = performance.now()
   }
 
   #look(): string {
@@ -218,7 +226,7 @@ function pathOf({ url = "/" }: IncomingMessage): string {
   return url.replace(/\?.*$/, "")
 }
 
-/** Adds the server's time. If only the time has changed, nothing is sent. */
+/** Adds the server's time, which doesn't count as a change. */
 function timed(text: string): string {
   return `{"nowMs":${Date.now()},${text.slice(1)}`
 }

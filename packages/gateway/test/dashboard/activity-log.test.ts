@@ -88,3 +88,8 @@ test("the dashboard says that all is well only when there is a valid token", () 
     "ready",
   ])
 })
+
+test("the dashboard reports a new standby login, but not one that a starting member finds", () => {
+  expect(told([100, { hasStandby: false }], [200, { hasStandby: true }])).toEqual(["standby"])
+  expect(told([100, { hasStandby: true }])).toEqual([])
+})

@@ -28,3 +28,25 @@ test("the dashboard shows a refresh of the standby login as such", () => {
   expect(story).toMatchObject([{ what: "local", who: "laptop", ms: 40 }])
   expect(refreshes).toEqual([])
 })
+
+test("the only voter isn't warned that it needs the other devices", () => {
+  const warns = (voter: string): boolean => {
+    const members = statusOf({}).members.map((one) => ({
+      ...one,
+      role: one.id === voter ? ("voter" as const) : ("learner" as const),
+    }))
+    const { outlook } = contentOf(statusOf({ members, fallbackAdvice: "standby-login" })).look()
+    return outlook?.en.join().includes("gets no new tokens") === true
+  }
+
+  expect(["laptop", "desk"].map(warns)).toEqual([false, true])
+})
+
+test("the dashboard says when it last heard a connected device that has been silent", () => {
+  const silentSince = (lastSeen: number): unknown => {
+    const members = statusOf({}).members.map((one) => ({ ...one, lastSeen }))
+    return contentOf(statusOf({ members })).look().members[1]?.silentSinceMs
+  }
+
+  expect([1_000, Date.now()].map(silentSince)).toEqual([1_000, undefined])
+})

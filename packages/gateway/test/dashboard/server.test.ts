@@ -133,9 +133,6 @@ test("a dashboard's pass ends when its client is revoked", async () => {
   const closed = new Promise((resolve) => socket.addEventListener("close", resolve))
 
   revokeClient(one.clients, "default")
-  // Wait until the gateway reads its list of clients again.
-  await new Promise((resolve) => setTimeout(resolve, 600))
-  await one.session.getToken({ mode: "force" })
 
   expect(await closed).toMatchObject({ code: 1_008 })
 })
@@ -196,10 +193,10 @@ test("the dashboard shows what happened before its gateway started, if another p
   const { frames } = await watch(one, (await enter(one, one.secret)) ?? "")
   await session.getToken({ mode: "force" })
 
-  expect(frames[0]?.story.map(({ what }) => what)).toEqual(["login", "refreshed"])
-  await vi.waitFor(() => expect(frames.at(-1)?.story).toHaveLength(3))
+  const story = (): unknown => frames.at(-1)?.story.map(({ what }) => what)
+  await vi.waitFor(() => expect(story()).toEqual(["login", "refreshed", "refreshed"]))
   await vi.waitFor(() => expect(frames.at(-1)?.refreshes).toHaveLength(1))
   await session.logout({ revoke: false })
   await vi.waitFor(() => expect(frames.at(-1)).toMatchObject({ stage: "relogin", mayLogIn: true }))
-  expect(frames.at(-1)?.story.map(({ what }) => what)).toContain("logout")
+  await vi.waitFor(() => expect(story()).toEqual(["login", "refreshed", "refreshed", "logout"]))
 })

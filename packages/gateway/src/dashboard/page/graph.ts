@@ -121,9 +121,10 @@ export class Graph {
     // middle of the picture stands for that token.
     const isPlain =
       generation === 0 || (count > SMALL_CLUSTER_MAX && generation === frame.generation)
-    const sign = demo ? String(generation) : state === "behind" ? "…" : "✓"
-    // The leader in the demonstration. At a gateway, a member with the newest token.
-    const isSolid = demo ? id === leader : !isOdd && generation > 0
+    const hasToken = !isOdd && hasValidToken(member, frame)
+    const sign = demo ? String(generation) : state === "behind" ? "…" : hasToken ? "✓" : ""
+    // The leader in the demonstration. At a gateway, a member with a valid token.
+    const isSolid = demo ? id === leader : hasToken
     setAttributeIfChanged(node, "transform", `translate(${place.x} ${place.y})`)
     setAttributeIfChanged(node, "data-state", state)
     setAttributeIfChanged(node, "data-solid", isSolid ? "yes" : "no")
@@ -135,9 +136,14 @@ export class Graph {
     setAttributeIfChanged(part("halo"), "r", size + 6)
     setAttributeIfChanged(part("body"), "r", size)
     write(part("number"), isPlain ? "" : sign)
-    write(part("who"), name.length > 18 ? `${name.slice(0, 17)}…` : name)
-    write(part("note"), note === null ? "" : ` ${note}`)
-    for (const [attribute, value] of Object.entries(labelPosition(place, size, count)))
+    const label = [
+      name.length > 18 ? `${name.slice(0, 17)}…` : name,
+      note === null ? "" : ` ${note}`,
+    ]
+    write(part("who"), label[0] ?? "")
+    write(part("note"), label[1] ?? "")
+    const position = labelPosition(place, size, count, label.join(""))
+    for (const [attribute, value] of Object.entries(position))
       setAttributeIfChanged(part("name"), attribute, value)
   }
 
@@ -197,6 +203,14 @@ export class Graph {
     const part = 1 - (memberNodeRadius(this.#places.size) + 15) / distanceFromCenter(place)
     return { x: place.x * part, y: place.y * part }
   }
+}
+
+/** While this device uses its standby login, the page knows nothing about the others' token. */
+function hasValidToken(member: Member, frame: TimedDashboardState): boolean {
+  const { generation, isOnStandby = false, life, nowMs, stage } = frame
+  const isValid = stage !== "relogin" && life !== null && life.untilMs > nowMs
+  const hasIt = member.self || (!isOnStandby && (member.generation ?? 0) >= generation)
+  return isValid && hasIt && member.isWitness !== true
 }
 
 function newNode(): { root: Element } {

@@ -85,19 +85,21 @@ export function memberDisplayName(who: string | null, names: Names): string | nu
 interface Told {
   readonly root: HTMLElement
   readonly time: HTMLElement
-  readonly text: HTMLElement
+  readonly text: Text
+  readonly source: HTMLElement
 }
 
 function newsItem(): Told {
-  const [time, text] = [make("time"), make("span")]
-  return { root: make("li", {}, time, text), time, text }
+  const [time, text, source] = [make("time"), new Text(), make("small")]
+  return { root: make("li", {}, time, make("span", {}, text, source)), time, text, source }
 }
 
-function tell({ root, text, time }: Told, news: ActivityEntry, names: Names): void {
+function tell({ root, source, text, time }: Told, news: ActivityEntry, names: Names): void {
   const { atMs, ms, number, ours, what } = news
   const who = memberDisplayName(news.who, names) ?? localizedText("somebody")
   write(time, formatEventTime(atMs))
   const took = ms === null ? "" : localizedText("took", { time: duration(ms) })
   write(text, localizedText(`story.${what}`, { who, number, took }))
+  write(source, news.isObserved === true ? ` (${localizedText("observed")})` : "")
   setAttributeIfChanged(root, "class", ours ? "ours" : what)
 }

@@ -1,6 +1,7 @@
 /** Shows the members as a table, with the state of each device. */
 
 import { byId, ElementList, make, setAttributeIfChanged, write } from "./dom.ts"
+import { formatEventTime } from "./lists.ts"
 import type { TimedDashboardState, Member } from "./picture.ts"
 import { localizedText, currentLanguage } from "./words.ts"
 
@@ -39,6 +40,7 @@ export class Members {
     (member) => this.row(member),
   )
   readonly #box = byId("rows")
+  readonly #clients = byId("clients")
   readonly #update = byId("update")
   readonly #storage = byId("storage")
 
@@ -52,6 +54,9 @@ export class Members {
     const rows = String(members.length + 1)
     const { style } = this.#box
     if (style.getPropertyValue("--rows") !== rows) style.setProperty("--rows", rows)
+    const { clients = [] } = frame
+    write(this.#clients, localizedText("clients", { names: clients.join(", ") }))
+    this.#clients.hidden = clients.length === 0
     const outdated = members.filter(({ isOutdated }) => isOutdated === true)
     write(
       this.#update,
@@ -74,7 +79,10 @@ export class Members {
     const shown = shownState(member, frame.generation)
     write(row.name, member.name)
     write(row.role, shownRole(member, frame) ?? "–")
-    write(row.state, member.said?.[currentLanguage()] ?? localizedText(`state.${shown}`))
+    const { said, silentSinceMs } = member
+    const state = said?.[currentLanguage()] ?? localizedText(`state.${shown}`)
+    const since = silentSinceMs && localizedText("silent", { time: formatEventTime(silentSinceMs) })
+    write(row.state, since ? `${state} (${since})` : state)
     setAttributeIfChanged(
       row.root,
       "title",

@@ -15,25 +15,26 @@ const LOOPBACK = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])$/
  * Returns a function that shows a frame.
  *
  * @param mayAct true if the user of this browser runs the gateway.
- * @param logIn returns null if the login failed. The user was told why in that case.
+ * @param logIn rejects with a message for the user.
  */
 export function createStatusRenderer(
   mayAct: () => boolean,
-  logIn: (order: LoginActionRequest) => Promise<LoginPrompt | null>,
+  logIn: (order: LoginActionRequest) => Promise<LoginPrompt>,
 ): (frame: TimedDashboardState) => void {
   const stageLine = byId("stage")
   const whoseLine = byId("whose")
   const outlookLine = byId("outlook")
-  const button = byId<HTMLButtonElement>("log-in")
-  const placeLine = byId("place")
-  button.addEventListener("click", () => void begin(button, placeLine, logIn))
-  return ({ isEnding, mayLogIn = false, nextMs = null, nowMs, outlook, said, stage, whose }) => {
+  const commandLine = byId("command")
+  const loginButton = new LoginButton(logIn)
+  return (frame) => {
+    const { isEnding, loginCommand, mayLogIn = false, nextMs = null, nowMs } = frame
+    const { outlook, said, stage, whose } = frame
     const { action, detail, title, warning = "" } = said[currentLanguage()]
     const isOffered = mayLogIn && mayAct()
-    // If the button is shown, the text leaves out the `action`, because the button says the same.
     const isLater = stage === "connecting" && nextMs !== null && nextMs > nowMs
     const next = isLater ? localizedText("next", { time: formatEventTime(nextMs) }) : ""
-    const texts = [title, sentence(detail) + next, isOffered ? warning : (action ?? "")]
+    // The button or the command says the same as the `action`.
+    const texts = [title, sentence(detail) + next, mayLogIn ? warning : (action ?? "")]
     texts.forEach((text, at) => write(stageLine.children[at] ?? stageLine, text))
     setAttributeIfChanged(stageLine, "data-stage", isEnding === true ? "connecting" : stage)
     setAttributeIfChanged(
@@ -43,8 +44,11 @@ export function createStatusRenderer(
     )
     show(whoseLine, whose?.[currentLanguage()])
     show(outlookLine, outlook?.[currentLanguage()].join(" "))
-    if (!isOffered) placeLine.hidden = true
-    button.hidden = !isOffered || !placeLine.hidden
+    commandLine.hidden = loginCommand === undefined || isOffered
+    const who = loginCommand?.who ?? localizedText("somebody")
+    const parts = [localizedText("command", { who }), loginCommand?.command ?? ""]
+    parts.forEach((text, at) => write(commandLine.children[at] ?? commandLine, text))
+    loginButton.show(frame, isOffered)
   }
 }
 
@@ -54,28 +58,64 @@ function show(line: HTMLElement, text = ""): void {
   line.hidden = text === ""
 }
 
-async function begin(
-  button: HTMLButtonElement,
-  placeLine: HTMLElement,
-  logIn: (order: LoginActionRequest) => Promise<LoginPrompt | null>,
-): Promise<void> {
-  // A button that is `disabled` would lose the focus.
-  if (button.ariaDisabled === "true") return
-  button.ariaDisabled = "true"
-  const place = await logIn({ do: "log-in", here: LOOPBACK.test(location.hostname) })
-  button.ariaDisabled = null
-  if (place === null) return
-  const link = placeLine.querySelector("a")
-  const code = placeLine.querySelector("b")
-  // Only web addresses become a link. An address of another kind could start a program here.
-  if (link === null || code === null || !/^https?:\/\//.test(place.url)) return
-  const withCode = code.parentElement ?? code
-  link.href = place.url
-  code.textContent = place.code
-  withCode.hidden = place.code === null
-  placeLine.hidden = false
-  link.focus()
-  button.hidden = true
+/** The button, the link that replaces it while its login is open, and why that login has failed. */
+class LoginButton {
+  readonly #button = byId("log-in")
+  readonly #place = byId("place")
+  readonly #failure = byId("login-failure")
+  #prompt: LoginPrompt | null = null
+  #frame: TimedDashboardState | null = null
+
+  constructor(logIn: (order: LoginActionRequest) => Promise<LoginPrompt>) {
+    this.#button.addEventListener("click", () => {
+      // A button that is `disabled` would lose the focus.
+      if (this.#button.ariaDisabled === "true") return
+      this.#button.ariaDisabled = "true"
+      show(this.#failure)
+      void logIn({ do: "log-in", here: LOOPBACK.test(location.hostname) })
+        .then((prompt) => this.#open(prompt))
+        .catch(({ message }: Error) => this.#end(localizedText("failed", { why: message })))
+        .finally(() => (this.#button.ariaDisabled = null))
+    })
+  }
+
+  show(frame: TimedDashboardState, isOffered: boolean): void {
+    this.#frame = frame
+    const { login, nowMs } = frame
+    const beganAtMs = this.#prompt?.beganAtMs ?? Infinity
+    if (!isOffered) this.#end("")
+    else if (login?.beganAtMs === beganAtMs) {
+      if (login.error !== null) this.#end(localizedText("failed", { why: login.error }))
+    } else if (nowMs > beganAtMs) this.#end(localizedText(login ? "replaced" : "restarted"))
+    this.#button.hidden = !isOffered || this.#prompt !== null
+  }
+
+  #open(prompt: LoginPrompt): void {
+    const link = this.#place.querySelector("a")
+    const code = this.#place.querySelector("b")
+    // Only web addresses become a link. An address of another kind could start a program here.
+    if (link === null || code === null || !/^https?:\/\//.test(prompt.url))
+      throw new Error(localizedText("noLink"))
+    const withCode = code.parentElement ?? code
+    link.href = prompt.url
+    code.textContent = prompt.code
+    withCode.hidden = prompt.code === null
+    this.#prompt = prompt
+    this.#place.hidden = false
+    link.focus()
+    // The message with the result may have come first.
+    if (this.#frame !== null) this.show(this.#frame, this.#frame.mayLogIn === true)
+  }
+
+  #end(message: string): void {
+    const hadFocus = this.#place.contains(document.activeElement)
+    this.#prompt = null
+    this.#place.hidden = true
+    show(this.#failure, message)
+    if (!hadFocus) return
+    this.#button.hidden = false
+    this.#button.focus()
+  }
 }
 
 /** Turns a reason into a sentence. The reason was written to follow other words. */

@@ -4,12 +4,12 @@
  * server that was restarted by itself.
  */
 
-import { byId, setAttributeIfChanged, write } from "./dom.ts"
+import { byId, setAttributeIfChanged } from "./dom.ts"
 import { Graph } from "./graph.ts"
 import { createListsRenderer } from "./lists.ts"
 import { Members } from "./members.ts"
 import { createStatusRenderer } from "./now.ts"
-import { FORMAT, type TimedDashboardState, type LoginPrompt } from "./picture.ts"
+import { FORMAT, HEARTBEAT_MS, type TimedDashboardState } from "./picture.ts"
 import { toggleLanguage, localizedText, translate } from "./words.ts"
 
 /**
@@ -22,10 +22,11 @@ const RELOADED = "quorate.reloaded"
 const THEME = "quorate.theme"
 /** The backoff while the server is away. */
 const RETRY_MS = { first: 1_000, max: 15_000 }
+/** A server that has sent nothing for this long, in ms, is away, although its socket is open. */
+const SILENCE_MS = 2 * HEARTBEAT_MS
 
 const main = byId("main")
 const notice = byId("notice")
-const failure = byId("failure")
 const door = byId<HTMLFormElement>("door")
 
 let frame: TimedDashboardState | null = null
@@ -33,8 +34,8 @@ let retryMs = RETRY_MS.first
 /** The difference between the server's clock and this machine's, in ms. */
 let offsetMs = 0
 
-/** The element that had the focus when the action that failed began. */
-let failedAt: Element | null = null
+/** Ends the connection to the server, and the actions that wait for it. */
+let connection = new AbortController()
 
 /** What a page adds to the gateway's own parts. It may replace the table of members. */
 export interface PageExtras {
@@ -46,7 +47,7 @@ let more: PageExtras = { members: new Members(), show: () => {} }
 const graph = new Graph()
 const showNow = createStatusRenderer(
   () => sessionStorage.getItem(KEY) !== null,
-  (what) => requestServerAction(what) as Promise<LoginPrompt | null>,
+  requestServerAction,
 )
 const showLists = createListsRenderer()
 
@@ -91,12 +92,14 @@ function tell(text: string): void {
   notice.hidden = false
 }
 
-function post(path: string, secret: string, body: string | null = null): Promise<Response> {
-  return fetch(path, { method: "POST", headers: { authorization: `Bearer ${secret}` }, body })
+function post(path: string, secret: string, more: RequestInit = {}): Promise<Response> {
+  return fetch(path, { method: "POST", headers: { authorization: `Bearer ${secret}` }, ...more })
 }
 
-/** Returns null if the server rejected the code. Rejects if the server doesn't answer. */
+/** Returns null if the code is wrong. Rejects if the server doesn't answer. */
 async function enter(code: string): Promise<string | null> {
+  // No secret has other characters, and `fetch` rejects most of them in a header.
+  if (!/^[!-~]+$/.test(code)) return null
   const response = await post("enter", code)
   if (!response.ok) return null
   const { key, pass } = (await response.json()) as { readonly key?: string; readonly pass: string }
@@ -110,18 +113,28 @@ function listen(pass: string): void {
   const url = new URL("live", location.href)
   url.protocol = url.protocol.replace("http", "ws")
   const socket = new WebSocket(url, ["quorate.dashboard", `pass.${pass}`])
-  socket.addEventListener("message", ({ data }) =>
-    told(JSON.parse(String(data)) as TimedDashboardState),
-  )
-  socket.addEventListener("open", () => (retryMs = RETRY_MS.first))
-  socket.addEventListener("close", () => {
+  connection = new AbortController()
+  const { signal } = connection
+  const lost = (): void => {
+    clearTimeout(silence)
+    connection.abort()
+    socket.close()
     main.setAttribute("aria-busy", "true")
-    tell(localizedText("away"))
     againLater(pass)
-  })
+  }
+  let silence = setTimeout(lost, SILENCE_MS)
+  const heard = ({ data }: MessageEvent): void => {
+    clearTimeout(silence)
+    silence = setTimeout(lost, SILENCE_MS)
+    retryMs = RETRY_MS.first
+    told(JSON.parse(String(data)) as TimedDashboardState)
+  }
+  socket.addEventListener("message", heard, { signal })
+  socket.addEventListener("close", lost, { signal })
 }
 
 function againLater(pass: string): void {
+  tell(localizedText("away"))
   setTimeout(() => void again(pass), retryMs)
   retryMs = Math.min(2 * retryMs, RETRY_MS.max)
 }
@@ -131,7 +144,7 @@ function againLater(pass: string): void {
  * still valid.
  */
 async function again(pass: string): Promise<void> {
-  if (frame === null) tell(localizedText("loading"))
+  if (frame === null && retryMs === RETRY_MS.first) tell(localizedText("loading"))
   try {
     const known = await enter(pass)
     if (known === null) ask(localizedText("wrong"))
@@ -152,23 +165,20 @@ function ask(why: string | null): void {
 }
 
 /**
- * Asks the server to carry out an action. Returns the result, or null if it failed. The error stays
- * on the page until the user dismisses it or another one replaces it.
+ * Asks the server to carry out an action, and returns its result.
+ *
+ * @throws Error with a message for the user.
  */
-export async function requestServerAction(what: object): Promise<unknown> {
+export async function requestServerAction<T>(what: object): Promise<T> {
   const secret = sessionStorage.getItem(KEY) ?? sessionStorage.getItem(PASS) ?? ""
-  const focused = document.activeElement
-  try {
-    const response = await post("do", secret, JSON.stringify(what))
-    if (response.ok) return (await response.json()) as unknown
-    const { error } = (await response.json()) as { readonly error: { readonly message: string } }
-    failure.hidden = false
-    failedAt = focused
-    write(failure.firstElementChild ?? failure, localizedText("failed", { why: error.message }))
-  } catch {
-    // If the server doesn't answer, the WebSocket closes too, and the page says so.
+  const request = { body: JSON.stringify(what), signal: connection.signal }
+  const answer = (await post("do", secret, request)
+    .then((response) => response.json())
+    .catch(() => ({ error: { message: localizedText("unanswered") } }))) as {
+    readonly error?: { readonly message: string }
   }
-  return null
+  if (answer.error !== undefined) throw new Error(answer.error.message)
+  return answer as T
 }
 
 export function start(parts: PageExtras = more): void {
@@ -184,10 +194,6 @@ export function start(parts: PageExtras = more): void {
     const theme = isDark ? "light" : "dark"
     document.documentElement.dataset["theme"] = theme
     localStorage.setItem(THEME, theme)
-  })
-  byId("dismiss").addEventListener("click", () => {
-    failure.hidden = true
-    if (failedAt instanceof HTMLElement) failedAt.focus({ preventScroll: true })
   })
   door.addEventListener("submit", (event) => {
     event.preventDefault()

@@ -11,7 +11,10 @@
  * If a message has another format, the page is older or newer than its server. It then reloads
  * itself instead of showing the message.
  */
-export const FORMAT = 3
+export const FORMAT = 4
+
+/** An open page gets a message at least this often, in ms, so it notices when they stop. */
+export const HEARTBEAT_MS = 10_000
 
 export type Stage = "ready" | "refreshing" | "retrying" | "connecting" | "relogin"
 
@@ -33,6 +36,12 @@ export interface DashboardState {
   readonly storageFailure?: Readonly<Record<Language, string>>
   /** True if the user can log in from the page. @defaultValue false */
   readonly mayLogIn?: boolean
+  /** The command that does the same, and the device to run it on. Present with `mayLogIn`. */
+  readonly loginCommand?: { readonly command: string; readonly who: string | null }
+  /** The newest login that a page has begun. Absent if there was none since the gateway started. */
+  readonly login?: LoginAttempt
+  /** The names of the phones and other clients of the gateway. Absent if they aren't known. */
+  readonly clients?: readonly string[]
   readonly stage: Stage
   /** True if the token is valid but no new one will come. Absent if it is renewed. */
   readonly isEnding?: boolean
@@ -88,6 +97,8 @@ export interface Member {
   readonly state: string
   /** Its state in words, in each language. Absent if the page has to derive that. */
   readonly said?: Readonly<Record<Language, string>>
+  /** When it was last heard, in epoch ms, if it is connected but has been silent for long. */
+  readonly silentSinceMs?: number
   /** True if it isn't in the list of devices, like the storage witness. @defaultValue false */
   readonly isUnlisted?: boolean
   /** False for a learner. Absent if that isn't known, or if there is no other member. */
@@ -120,8 +131,15 @@ export interface LoginActionRequest {
   readonly here: boolean
 }
 
+export interface LoginAttempt {
+  /** Identifies the attempt, by the server's time. */
+  readonly beganAtMs: number
+  /** Why it has failed. Null while it is open, and after its success. */
+  readonly error: string | null
+}
+
 /** Where the user logs in. */
-export interface LoginPrompt {
+export interface LoginPrompt extends Pick<LoginAttempt, "beganAtMs"> {
   readonly url: string
   /** The code that the user has to type in there, or null if the address is enough. */
   readonly code: string | null
@@ -129,7 +147,7 @@ export interface LoginPrompt {
 
 /** A sentence of the story. The page has the words. */
 export interface ActivityEntry {
-  /** A number that goes up. */
+  /** Distinguishes events that have the same time. */
   readonly id: number
   readonly atMs: number
   /** An {@link Event}, or one of the demonstration's own events. */
@@ -140,6 +158,8 @@ export interface ActivityEntry {
   readonly ms: number | null
   /** True if the user did it by hand. */
   readonly ours: boolean
+  /** True if only this gateway has seen it, and no audit log has it. @defaultValue false */
+  readonly isObserved?: boolean
 }
 
 export type Event =
@@ -154,8 +174,11 @@ export type Event =
   | "promoted"
   | "quorum"
   | "ready"
+  | "recovered"
   | "refreshed"
+  | "rejected"
   | "removed"
   | "renounced"
   | "revoked"
   | "stage"
+  | "standby"

@@ -15,6 +15,11 @@ export const NODE_RADIUS_MAX = 34
  */
 export const SMALL_CLUSTER_MAX = 9
 
+/** A label may reach this far from the middle, sideways. */
+const LABEL_X_MAX = 300
+/** The width of a Latin letter on a phone. Most other scripts need twice that. */
+const LETTER_WIDTH = 12
+
 export interface Place {
   readonly x: number
   readonly y: number
@@ -53,9 +58,16 @@ export function labelPosition(
   place: Place,
   size: number,
   count: number,
+  text: string,
 ): Readonly<Record<string, string | number>> {
   const { x, y } = place
-  const middle = { x: 0, y: y < 0 ? -size - 14 : size + 24, "text-anchor": "middle" }
+  const width = text.replaceAll(/[^ -ɏ]/gu, "__").length * LETTER_WIDTH
+  const excess = Math.min(Math.abs(x), Math.max(0, Math.abs(x) + width / 2 - LABEL_X_MAX))
+  const middle = {
+    x: -Math.sign(x) * excess,
+    y: y < 0 ? -size - 14 : size + 24,
+    "text-anchor": "middle",
+  }
   if (count <= SMALL_CLUSTER_MAX || Math.abs(x) < RADIUS / 8) return middle
   const part = (size + 8) / distanceFromCenter(place)
   return { x: x * part, y: y * part + 4, "text-anchor": x < 0 ? "end" : "start" }
