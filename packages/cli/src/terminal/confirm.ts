@@ -183,6 +183,8 @@ async function asked(
   )
   // `readline` receives Ctrl-C itself and would treat it as an empty response.
   lines.on("SIGINT", () => void process.emit("SIGINT", "SIGINT"))
+  // After Ctrl-Z and `fg` it pauses the input, and in raw mode not even Ctrl-C would arrive.
+  lines.on("SIGCONT", () => lines.resume())
   const ended = new Promise<null>((resolve) => lines.once("close", () => resolve(null)))
   if (isSecret) stderr.write(prompt)
   try {

@@ -83,3 +83,19 @@ test.each([
 
   await expect(never).rejects.toThrow("interrupted")
 })
+
+// Windows has no job control.
+test.skipIf(process.platform === "win32")("a prompt reads on after Ctrl-Z and `fg`", async () => {
+  const at = terminal()
+  const kill = vi.spyOn(process, "kill").mockReturnValue(true)
+  onTestFinished(() => kill.mockRestore())
+
+  const asked = askSecret("ticket", signal, at)
+  at.stdin.write("\u001A")
+  await vi.waitFor(() => expect(kill).toHaveBeenCalledWith(process.pid, "SIGTSTP"))
+  process.emit("SIGCONT", "SIGCONT")
+
+  expect(at.stdin.isPaused()).toBe(false)
+  at.stdin.write("one\r")
+  expect(await asked).toBe("one")
+})
