@@ -7,7 +7,7 @@
  */
 
 import { quote } from "../base/errors.ts"
-import { EXPIRY_FIELDS, LIFETIME_FIELDS, TIME_SECONDS_MIN } from "./answers/lifetime.ts"
+import { EXPIRY_FIELDS, LIFETIME_FIELDS, readTime, TIME_SECONDS_MIN } from "./answers/lifetime.ts"
 import { isJsonObject, type JsonObject, normalizeFieldName } from "./json.ts"
 
 /** Names that the user has given, for a file whose names are not recognized. */
@@ -181,7 +181,12 @@ export function withStandardNames(object: JsonObject, given: CustomFieldNames = 
   const putUnlessKnown = (to: string, found: readonly string[], known: readonly string[]): void => {
     if (!found.some((name) => isOneOf(normalizeFieldName(name), known))) put(to, found[0])
   }
-  putUnlessKnown("expires_at", names.expiry, [...EXPIRY_FIELDS, ...LIFETIME_FIELDS])
+  // `expires` may hold a time, which `readLifetime` would overlook beside a lifetime.
+  const isHidden = names.lifetime.length > 0 && readTime(object[names.expiry[0] ?? ""]) !== null
+  putUnlessKnown("expires_at", names.expiry, [
+    ...EXPIRY_FIELDS,
+    ...(isHidden ? [] : LIFETIME_FIELDS),
+  ])
   putUnlessKnown("expires_in", names.lifetime, LIFETIME_FIELDS)
   for (const name of ["token_type", "scope", "id_token", "client_id"])
     putUnlessKnown(
