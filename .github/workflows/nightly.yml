@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 240
     steps:
       # The tests against older releases build them from the history.
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
       # The checkout belongs to another user than the container's. The tests have their own home, so the setting is system-wide.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
@@ -26,9 +26,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - run: npm ci
       # A repeated run keeps its ID, and so its seeds.
