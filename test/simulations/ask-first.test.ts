@@ -81,6 +81,20 @@ describe("the first call after a pause gets the new login", () => {
   })
 })
 
+test("an attempt that a sleep interrupts doesn't count after the wake", async () => {
+  const { call, desk, home, laptop } = await household({ hasStorageWitness: false, areApart: true })
+  const interrupted = laptop.application.session.getToken()
+  await home.runFor(100)
+  laptop.sleep()
+  await home.login(desk)
+  await home.runFor(HOUR_MS)
+  laptop.wake()
+  await home.finish(interrupted)
+
+  // Its peer is still out of reach, so only a new attempt makes the call wait.
+  expect((await call(laptop)).waitedMs).toBeGreaterThan(0)
+})
+
 test("an attempt that has shown entries counts only once they are applied", async () => {
   const { call, desk, home, laptop, storage } = await household({ areApart: false })
   laptop.exit()

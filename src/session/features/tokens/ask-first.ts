@@ -80,8 +80,8 @@ export class AskFirst {
     return last?.isHeld === true ? Infinity : leftMs
   }
 
-  #quietFor(ms: number): void {
-    this.#quiet = { from: momentOf(this.#parts.clock), ms }
+  #quietFor(ms: number, from: Moment = momentOf(this.#parts.clock)): void {
+    this.#quiet = { from, ms }
   }
 
   /** A short command would end before the response. */
@@ -97,18 +97,22 @@ export class AskFirst {
   async #askInTime(isAwaited: boolean): Promise<void> {
     const { askNotes, clock } = this.#parts
     const isBehind = (): boolean => askNotes.last()?.state === "behind"
-    const attempt = this.#attempt(isAwaited).catch(() => {})
+    // The attempt counts from here, because the machine may sleep before it ends.
+    const began = momentOf(clock)
+    const attempt = this.#attempt(isAwaited, began).catch(() => {})
     const hasEnded = (await withTimeoutOrNull(clock, ASK_MS, attempt)) !== null
     if (!hasEnded && isBehind()) await withTimeoutOrNull(clock, ASK_MS, attempt)
     if (this.#isClosed) return
     const last = askNotes.last()
     // The member notes its result, unless it is slow, or the primary process doesn't respond.
-    if (last !== null && last.state !== "behind" && last.leftMs <= AHEAD_MS) askNotes.save("done")
+    if (last !== null && last.state !== "behind" && last.leftMs <= AHEAD_MS)
+      askNotes.save("done", began)
     // This also limits the attempts if the note can't be written.
-    this.#quietFor(isBehind() ? ASK_MS : AHEAD_MS)
+    if (isBehind()) this.#quietFor(ASK_MS)
+    else this.#quietFor(AHEAD_MS, began)
   }
 
-  async #attempt(isAwaited: boolean): Promise<void> {
+  async #attempt(isAwaited: boolean, began: Moment): Promise<void> {
     const { askNotes, clock, hasStorageChanged, shared, start } = this.#parts
     let last = askNotes.last()
     for (; last?.state === "open" && !this.#isClosed; last = askNotes.last())
@@ -117,7 +121,7 @@ export class AskFirst {
     // Saved first, so that commands that are interrupted don't each open a connection.
     if (isAwaited && last?.state !== "behind") askNotes.save("open")
     const hasChanged = await hasStorageChanged?.()
-    if (hasChanged != null) askNotes.save(hasChanged ? "behind" : "done")
+    if (hasChanged != null) askNotes.save(hasChanged ? "behind" : "done", began)
     if (hasChanged === false) return
     if (start === undefined || (await start.attempt())) await shared.catchUp(true)
   }
