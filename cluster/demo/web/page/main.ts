@@ -36,6 +36,8 @@ start({
   members,
   show: (frame) => {
     members.showInPicture()
+    // A screen reader would read out each second of the pause.
+    byId("stage").ariaLive = (frame as DemoFrame).situation === "held" ? "off" : null
     for (const part of parts) part.show(frame as DemoFrame)
   },
 })

@@ -8,7 +8,9 @@ import { byId, ElementList, setAttributeIfChanged, write } from "./dom.ts"
 import { shownRole, shownState } from "./members.ts"
 import type { TimedDashboardState, Member, Refresh } from "./picture.ts"
 import {
+  isBesideLogin,
   labelPosition,
+  shortenedName,
   SMALL_CLUSTER_MAX,
   distanceFromCenter,
   CENTER_RADIUS,
@@ -136,13 +138,15 @@ export class Graph {
     setAttributeIfChanged(part("halo"), "r", size + 6)
     setAttributeIfChanged(part("body"), "r", size)
     write(part("number"), isPlain ? "" : sign)
-    const label = [
-      name.length > 18 ? `${name.slice(0, 17)}…` : name,
-      note === null ? "" : ` ${note}`,
-    ]
-    write(part("who"), label[0] ?? "")
-    write(part("note"), label[1] ?? "")
-    const position = labelPosition(place, size, count, label.join(""))
+    const isBeside = isBesideLogin(place, count)
+    const [who, remark] = [shortenedName(name, isBeside), note === null ? "" : ` ${note}`]
+    const position = labelPosition(place, size, count, isBeside ? who : who + remark)
+    write(part("who"), who)
+    write(part("note"), remark)
+    // Beside the login, the note has a line of its own.
+    setAttributeIfChanged(part("note"), "dy", isBeside ? "1.2em" : 0)
+    if (isBeside) setAttributeIfChanged(part("note"), "x", position["x"] ?? 0)
+    else part("note").removeAttribute("x")
     for (const [attribute, value] of Object.entries(position))
       setAttributeIfChanged(part("name"), attribute, value)
   }

@@ -17,8 +17,10 @@ export const SMALL_CLUSTER_MAX = 9
 
 /** A label may reach this far from the middle, sideways. */
 const LABEL_X_MAX = 300
-/** The width of a Latin letter on a phone. Most other scripts need twice that. */
-const LETTER_WIDTH = 12
+/** The width of a Latin letter on a phone. */
+const LETTER_WIDTH = 13
+/** A name has room for this many Latin letters, and for fewer beside the login. */
+const LETTERS_MAX = { usual: 18, beside: 13 }
 
 export interface Place {
   readonly x: number
@@ -51,6 +53,24 @@ export function layOutMembers(members: readonly Member[]): Map<string, Place> {
   )
 }
 
+/** Most other scripts are twice as wide as Latin letters. */
+function lettersOf(text: string): number {
+  return text.replaceAll(/[^ -ɏ…]/gu, "__").length
+}
+
+/** True if the member's label is level with the login, where it has little room. */
+export function isBesideLogin({ y }: Place, count: number): boolean {
+  return count <= SMALL_CLUSTER_MAX && Math.abs(y) < RADIUS / 4
+}
+
+export function shortenedName(name: string, isBeside: boolean): string {
+  const room = LETTERS_MAX[isBeside ? "beside" : "usual"]
+  if (lettersOf(name) <= room) return name
+  const characters = Array.from(name)
+  while (lettersOf(characters.join("")) >= room) characters.pop()
+  return `${characters.join("")}…`
+}
+
 /**
  * Puts a name on the side away from the middle, because the refresh lock moves through the middle.
  */
@@ -61,7 +81,7 @@ export function labelPosition(
   text: string,
 ): Readonly<Record<string, string | number>> {
   const { x, y } = place
-  const width = text.replaceAll(/[^ -ɏ]/gu, "__").length * LETTER_WIDTH
+  const width = lettersOf(text) * LETTER_WIDTH
   const excess = Math.min(Math.abs(x), Math.max(0, Math.abs(x) + width / 2 - LABEL_X_MAX))
   const middle = {
     x: -Math.sign(x) * excess,

@@ -1,0 +1,55 @@
+// @module-tag long
+
+import { join } from "node:path"
+
+import { expect, onTestFinished, test } from "vitest"
+
+import { joinCluster } from "../../../../src/index.ts"
+import { readAuditEvents } from "../../../../src/plugin/inspect.ts"
+import { directory, loggedIn, open, server } from "../../../../test/session/profiles.ts"
+import { readOrCreateClientSecret } from "../../src/clients.ts"
+import { DashboardContent } from "../../src/dashboard/content.ts"
+import { History } from "../../src/dashboard/history.ts"
+import { gatewayClientsFolder } from "../../src/user-logins.ts"
+
+test("the history has only committed entries with an effect, and keeps a removed device's name", async () => {
+  const as = await server()
+  const { profile, refreshToken, session } = await loggedIn(as, { name: "desk" })
+  const told = (status = session.status()): string[] =>
+    new History(join(profile, "state.db")).events(status).map(({ what, who }) => `${what} ${who}`)
+  const own = { profile: directory(), name: "laptop", key: "file" } as const
+  const { id } = await joinCluster({ ...own, ticket: (await session.invite()).ticket })
+  const laptop = await open(own)
+  await expect.poll(() => laptop.status().generation).toBe(1)
+
+  await laptop.catchUp()
+  await session.removeMember(id)
+  const beforeRejection = session.status()
+  as.revokeFamily(refreshToken)
+  await expect(session.getToken({ mode: "force" })).rejects.toThrow(/./)
+
+  await expect
+    .poll(() => told())
+    .toEqual(["login desk", "joined laptop", "removed laptop", "rejected desk"])
+  // Without the member's status, only a snapshot would prove the commit.
+  const isToldEarly = told(beforeRejection).includes("rejected desk")
+  const line = readAuditEvents(join(profile, "state.db")).find(({ what }) => what === "rejected")
+  expect(isToldEarly && line?.isInSnapshot === false).toBe(false)
+})
+
+test("the dashboard lists phones, and names the command that logs in to its profile", async () => {
+  const { profile, session } = await loggedIn(await server(), { name: "desk" })
+  const content = new DashboardContent(session, join(profile, "state.db"))
+  onTestFinished(() => content.close())
+
+  for (const name of ["default", "phone"])
+    readOrCreateClientSecret(gatewayClientsFolder(profile), name)
+  await session.logout({ revoke: false })
+
+  await expect
+    .poll(() => content.look())
+    .toMatchObject({
+      clients: ["phone"],
+      loginCommand: { command: expect.stringMatching(/^quorate --profile .+ login$/), who: "desk" },
+    })
+})
