@@ -12,6 +12,7 @@ import type { ClusterStatus, Session } from "#api/types"
 import { tryOrNull } from "#base/errors"
 import { writeDurably } from "#files/change-file"
 import { parseJson } from "#oauth/json"
+import { earlierClusters } from "#profile"
 import { describeFailure, cliUsageError } from "./failure.ts"
 import { shownWord } from "./usage.ts"
 
@@ -63,7 +64,7 @@ export function notifyWhenNeeded(
   const notify = (): void => {
     const status = session.status()
     const { needsUser, text, title } = describeStage(status)
-    const occurrence = occurrenceOf(status)
+    const occurrence = `${earlierClusters(profile)} ${occurrenceOf(status)}`
     if (!needsUser || occurrence === told || occurrence === textOf(record)) return
     const command = parseJson(textOf(join(profile, "notify")))
     if (!Array.isArray(command)) return

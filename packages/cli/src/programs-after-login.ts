@@ -18,7 +18,7 @@ import {
 } from "#gateway/programs"
 import { userLogins } from "#gateway/clients"
 import { writeDurably } from "#files/change-file"
-import { openProfileDirectory } from "#profile"
+import { earlierClusters, openProfileDirectory } from "#profile"
 import { onDisk } from "#plugin/inspect"
 import type { Session } from "#api/types"
 import type { Context } from "./context.ts"
@@ -42,9 +42,11 @@ export async function expireTokensOnce(profile: string, epoch: number): Promise<
   if (adoptedPrograms(directory).length === 0) return
   const path = join(directory.gatewayClients, EPOCH)
   const known = tryOrNull(() => readFileSync(path, "utf8"))
-  if (known === String(epoch)) return
+  const earlier = earlierClusters(directory.path)
+  const login = earlier === 0 ? String(epoch) : `${earlier} ${epoch}`
+  if (known === login) return
   await expireProgramTokens(directory)
-  writeDurably(path, String(epoch))
+  writeDurably(path, login)
 }
 
 /**
@@ -87,7 +89,10 @@ export function syncProgramsOnNewLogin(session: Session, { output, profile }: Co
   const { epoch, stage } = session.status()
   if (stage !== "relogin") follow(epoch)
   const unsubscribe = session.subscribe((event) => {
-    if (event.type === "token" && event.token !== null) follow(event.token.epoch)
+    if (event.type !== "token") return
+    // The next token may be of another cluster, with the same epoch.
+    if (event.token === null) last = -1
+    else follow(event.token.epoch)
   })
   const stop = finishMovesInBackground(clients, session)
   return () => {

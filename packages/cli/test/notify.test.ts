@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync } from "node:fs"
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
@@ -57,6 +57,19 @@ test("the program runs once for each occurrence, and no shell reads its argument
       ["$HOME; a b", title, expect.stringContaining("may have refreshed")],
       ["$HOME; a b", title, "The server no longer accepts the login (invalid_grant). Log in."],
     ])
+})
+
+test("the same version in the profile's next cluster is another occurrence", async () => {
+  const profile = newProfile()
+  const log = join(profile, "calls")
+  saveNotifyCommand(profile, process.execPath, ["--eval", APPEND, log])
+
+  watch(profile, REVOKED)
+  writeFileSync(join(profile, "clusters"), "1")
+  watch(profile, REVOKED)
+
+  const calls = () => readFileSync(log, "utf8").trim().split("\n")
+  await expect.poll(calls, { timeout: 20_000 }).toHaveLength(2)
 })
 
 test("a program that fails is reported, and `off` ends the notifications", async () => {

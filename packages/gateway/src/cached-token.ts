@@ -8,7 +8,6 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:
 
 import { tryOrNull } from "#base/errors"
 import { pendingAsk } from "#plugin/handover"
-import { etagOf } from "#remote"
 import type { Token } from "#api/types"
 import { admit, type AccessControlContext, isProblem } from "./access.ts"
 import type { AccountServices } from "./accounts.ts"
@@ -62,6 +61,6 @@ export function writeToken(
   tokens: GatewayTokenCache,
 ): void {
   const body = JSON.stringify(tokens.json(token))
-  const own = { etag: etagOf(token), "content-length": Buffer.byteLength(body) }
+  const own = { etag: tokens.etagOf(token), "content-length": Buffer.byteLength(body) }
   outgoing.writeHead(200, { ...JSON_HEADERS, ...own }).end(body)
 }

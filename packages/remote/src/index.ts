@@ -4,4 +4,4 @@
  */
 
 export { GatewayClient } from "./gateway/client.ts"
-export { etagOf, tokenFromJson } from "./gateway/wire.ts"
+export { etagOf, isOtherCluster, tokenFromJson } from "./gateway/wire.ts"

@@ -25,6 +25,8 @@ export type KeepAccessToken = (tokens: Omit<TokenResponse, "refreshToken">) => P
 export interface SessionHandover {
   /** What to wait for before handing out a token that `getToken` didn't just return, if anything. */
   pendingAsk(): Promise<void> | null
+  /** How many used clusters the profile has replaced. Epochs begin again in each. */
+  earlierClusters(): number
   /** See `Administration.catchUp`. */
   readNews(): Promise<void>
   /**

@@ -12,7 +12,9 @@ import {
   eventReader,
   EVENTS_REQUEST,
   type GatewayRequest,
+  isOtherCluster,
   isRefusal,
+  type MemberList,
   refreshRequest,
   STATUS_REQUEST,
   tokenRequest,
@@ -21,12 +23,14 @@ import {
 /** The part of a `Response` from `fetch` that the client needs. */
 export interface GatewayAnswer {
   readonly status: number
+  readonly headers: { get(name: "etag"): string | null }
   text(): Promise<string>
 }
 
 /** What the client knows about the login. */
 export interface ClientState {
   readonly token: TokenVersion | null
+  readonly status: MemberList
   /** Why the gateway can't be used. Null if it works. */
   readonly trouble: "starting" | "gateway_lost" | "gateway_refused" | null
 }
@@ -94,12 +98,17 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
   #needEndsMs = 0
   #isAsking = false
   #used = ""
+  /** Of the last response with a token. */
+  #etag = ""
+  /** The last status that had members. */
+  #cluster: MemberList
   /** Call this to connect at once, because the network is back or a caller is waiting. */
   hurry: () => void = () => {}
 
   constructor(options: GatewayClientOptions<S, A>) {
     this.#options = options
     this.#state = options.state
+    this.#cluster = options.state.status
   }
 
   get state(): S {
@@ -143,9 +152,9 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
    * Tells the gateway that the token is in use. The gateway then refreshes it before it expires.
    */
   used(): void {
-    const { token } = this.#state
-    const use = `${etagOf(token)} ${Math.floor(performance.now() / USED_EVERY_MS)}`
-    if (use !== this.#used) this.#request(tokenRequest(token), "token").catch(() => {})
+    const known = this.#knownEtag()
+    const use = `${etagOf(this.#state.token)} ${Math.floor(performance.now() / USED_EVERY_MS)}`
+    if (use !== this.#used) this.#request(tokenRequest(known), "token").catch(() => {})
     this.#used = use
   }
 
@@ -187,9 +196,15 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
       const status = await this.#request(STATUS_REQUEST, "status", GREETING_MS)
       if (status !== 200) return status
       this.#hasEvent = true
-      await this.#request(tokenRequest(this.#state.token, POLL_SECONDS), "token")
+      await this.#request(tokenRequest(this.#knownEtag(), POLL_SECONDS), "token")
     }
     return 200
+  }
+
+  /** The gateway's own spelling may have leading zeros, which a token's JSON doesn't show. */
+  #knownEtag(): string {
+    const plain = etagOf(this.#state.token)
+    return this.#etag.replace(/^(?:W\/)?"0*/, '"') === plain ? this.#etag : plain
   }
 
   /** Asks until the gateway has a newer token, or until no caller is waiting any more. */
@@ -241,13 +256,22 @@ export class GatewayClient<S extends ClientState, A extends GatewayAnswer = Gate
     const answer = await this.#options.send(request, ended)
     const text = await answer.text()
     if (isRefusal(answer.status)) this.#setTrouble("gateway_refused")
+    if (answer.status === 200 && event === "token") this.#etag = answer.headers.get("etag") ?? ""
     if (answer.status === 200) this.#handleEvent(event, JSON.parse(text))
     return answer.status
   }
 
   #handleEvent(event: string, value: unknown): void {
     const isBack = this.#state.trouble !== null
-    this.#change(this.#options.after(this.#state, event, value))
+    let next = this.#options.after(this.#state, event, value)
+    // A client that was disconnected has missed the end of the old cluster's token.
+    if (isOtherCluster(this.#cluster, next.status)) {
+      this.#need = null
+      this.#change({ ...this.#state, token: null })
+      next = { ...next, token: null }
+    }
+    if (next.status.members.length > 0) this.#cluster = next.status
+    this.#change(next)
     if (isBack) void this.#refresh()
   }
 

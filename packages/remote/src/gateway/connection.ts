@@ -72,7 +72,8 @@ export function createGatewaySender({
       sent.end(body)
       const answer = await waitForResponse(sent)
       const text = async (): Promise<string> => String(await readBodyWithLimit(answer, BYTES_MAX))
-      return { answer, status: answer.statusCode ?? 0, text }
+      const get = (name: "etag"): string | null => answer.headers[name] ?? null
+      return { answer, headers: { get }, status: answer.statusCode ?? 0, text }
     },
     async read({ answer }, take) {
       // Some networks respond to every request with their own login page.

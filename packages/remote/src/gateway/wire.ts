@@ -6,6 +6,7 @@
 
 import { createParser } from "eventsource-parser"
 
+import { publicKeyFromMemberId } from "#status/member-id"
 import type { TokenVersion, Demand } from "#internal/core/refresh/types"
 import { count, type Fields, checkIsObject, finite, longText, text } from "#internal/io/wire/shape"
 import { TIME_FIELD_NAMES } from "#internal/io/wire/status-fields"
@@ -30,21 +31,36 @@ export function etagOf(version: TokenVersion | null): string {
 }
 
 /**
- * Makes a request for another token than `known`. For the gateway this shows that the account is in
+ * Makes a request for another token than the one with the ETag `known`. For the gateway this shows that the account is in
  * use, and it refreshes the token if necessary.
  *
  * @param waitSeconds - if set, the gateway only waits for the next token, and doesn't start a
  *   refresh.
  */
-export function tokenRequest(known: TokenVersion | null, waitSeconds?: number): GatewayRequest {
+export function tokenRequest(known: string, waitSeconds?: number): GatewayRequest {
   const query = waitSeconds === undefined ? "" : `?wait=${waitSeconds}`
-  return { method: "GET", path: `/v1/token${query}`, headers: { "if-none-match": etagOf(known) } }
+  return { method: "GET", path: `/v1/token${query}`, headers: { "if-none-match": known } }
 }
 
 /** Makes a request for a token that is newer than this version. */
 export function refreshRequest({ epoch, force, generation }: Demand): GatewayRequest {
   const body = JSON.stringify({ epoch, force, generation })
   return { method: "POST", path: "/v1/refresh", body }
+}
+
+export interface MemberList {
+  /** Empty until the gateway's member has read its log. */
+  readonly members: readonly { readonly id: string }[]
+}
+
+/**
+ * True if two statuses are of different clusters, whose versions can't be compared. A device gets
+ * new keys whenever it joins or founds one.
+ */
+export function isOtherCluster(a: MemberList, b: MemberList): boolean {
+  const keys = new Set(a.members.map(({ id }) => publicKeyFromMemberId(id)))
+  const isKnown = keys.size > 0 && b.members.length > 0
+  return isKnown && !b.members.some(({ id }) => keys.has(publicKeyFromMemberId(id)))
 }
 
 /** True if the gateway rejects this client. Asking again doesn't help then. */

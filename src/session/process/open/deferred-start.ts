@@ -153,6 +153,7 @@ export class DeferredStart implements LateStart {
       },
       confirmState: delayed("confirmState"),
       dropRefusedLogin: delayed("dropRefusedLogin"),
+      earlierClusters: direct("earlierClusters"),
       ensureLogin: direct("ensureLogin"),
       exportLogin: delayed("exportLogin"),
       fetch: direct("fetch"),

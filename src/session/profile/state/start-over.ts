@@ -10,12 +10,18 @@ import { equalBytes } from "../../../core/base/bytes.ts"
 import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { ProfileChange } from "../../../core/ports/profile-change.ts"
 import type { Storage } from "../../../core/ports/storage.ts"
+import { writeDurably } from "../../../io/files/change-file.ts"
 import { TICKETS_FOLDER } from "../../../io/machine/open-tickets.ts"
-import { ASKED_FILE, type ProfileDirectory } from "../../../io/machine/profile.ts"
+import {
+  ASKED_FILE,
+  CLUSTERS_FILE,
+  earlierClusters,
+  type ProfileDirectory,
+} from "../../../io/machine/profile.ts"
 import { type SqliteStorage, sqliteView } from "../../../io/storage/sqlite.ts"
 import { loadOrCreateIdentity } from "../setup/profile.ts"
 import { deleteStandbyFiles } from "../standby/files.ts"
-import { forgetResponses, hasLeft, refuseIfInUse, refuseIfNeeded } from "./joinable.ts"
+import { forgetResponses, hasLeft, refuseIfInUse, refuseIfNeeded, wasUsed } from "./joinable.ts"
 
 /**
  * The answer is final only while the caller holds the profile's lock, and no member runs.
@@ -59,6 +65,8 @@ export function startOver(
   { blobs, step }: Omit<ProfileChange, "discardsLogin">,
 ): void {
   // The store comes after these, so that a crash leaves nothing old in a new cluster.
+  if (wasUsed(directory))
+    writeDurably(join(directory.path, CLUSTERS_FILE), String(earlierClusters(directory.path) + 1))
   deleteStandbyFiles(directory.path)
   rmSync(join(directory.path, ASKED_FILE), { force: true })
   if (step === "found")
