@@ -15,6 +15,7 @@ import { basename, dirname, join } from "node:path"
 import { tryOrNull } from "../../../core/base/errors.ts"
 import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { GrantFinding } from "../../../core/oauth/grant-finding.ts"
+import type { BlobReader, BlobStore } from "../../../core/ports/storage.ts"
 import { writeDurably } from "../../../io/files/change-file.ts"
 import type { Binding, Selection } from "./types.ts"
 
@@ -42,6 +43,25 @@ export function parentProfile(path: string): string | null {
 export function deleteStandbyFiles(profile: string): void {
   for (const name of [BINDING_FILE, STANDBY_FOLDER])
     rmSync(join(profile, name), { recursive: true, force: true })
+}
+
+export function hasStandbyFiles(profile: string): boolean {
+  return [BINDING_FILE, STANDBY_FOLDER].some((name) => existsSync(join(profile, name)))
+}
+
+/** True if the standby login was given up with the profile's last cluster, but isn't deleted yet. */
+export function hasOldStandby(storage: BlobReader): boolean {
+  return (storage.readBlob("old-standby")?.length ?? 0) > 0
+}
+
+/** Call this with the profile's lock, before a member runs. */
+export function deleteOldStandby(profile: string, storage: BlobStore): void {
+  if (!hasOldStandby(storage)) return
+  for (const name of [BINDING_FILE, SELECTION_FILE, FINDING_FILE])
+    rmSync(join(profile, name), { force: true })
+  // Windows deletes no file that another process has open. Without a binding it is never used.
+  tryOrNull(() => deleteStandbyFiles(profile))
+  storage.writeBlob("old-standby", new Uint8Array())
 }
 
 export class StandbyFiles {

@@ -7,6 +7,7 @@ import { rmSync } from "node:fs"
 import { join } from "node:path"
 
 import { equalBytes } from "../../../core/base/bytes.ts"
+import { tryOrNull } from "../../../core/base/errors.ts"
 import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { ProfileChange } from "../../../core/ports/profile-change.ts"
 import type { Storage } from "../../../core/ports/storage.ts"
@@ -20,7 +21,7 @@ import {
 } from "../../../io/machine/profile.ts"
 import { type SqliteStorage, sqliteView } from "../../../io/storage/sqlite.ts"
 import { loadOrCreateIdentity } from "../setup/profile.ts"
-import { deleteStandbyFiles } from "../standby/files.ts"
+import { deleteOldStandby, hasStandbyFiles } from "../standby/files.ts"
 import { forgetResponses, hasLeft, refuseIfInUse, refuseIfNeeded, wasUsed } from "./joinable.ts"
 
 /**
@@ -67,13 +68,17 @@ export function startOver(
   // The store comes after these, so that a crash leaves nothing old in a new cluster.
   if (wasUsed(directory))
     writeDurably(join(directory.path, CLUSTERS_FILE), String(earlierClusters(directory.path) + 1))
-  deleteStandbyFiles(directory.path)
   rmSync(join(directory.path, ASKED_FILE), { force: true })
   if (step === "found")
     for (const folder of [directory.gatewayClients, join(directory.path, TICKETS_FOLDER)])
       rmSync(folder, { recursive: true, force: true })
+  const content = new Map(blobs.map(({ bytes, name }) => [name, bytes]))
+  // The standby login is given up in this transaction too, although it has files of its own.
+  if (hasStandbyFiles(directory.path)) content.set("old-standby", Uint8Array.of(1))
   // This also deletes the record of a logout, which would end the new cluster's login.
-  storage.startOver(new Map(blobs.map(({ bytes, name }) => [name, bytes])))
+  storage.startOver(content)
+  // If this fails, the profile's next start does it.
+  tryOrNull(() => deleteOldStandby(directory.path, storage))
   // Not earlier, because the old profile may have its only valid token there.
   forgetResponses(directory)
 }
