@@ -34,6 +34,11 @@ export function tokenFits(
   )
 }
 
+/** A token with less time left is about to expire: a minute, or a tenth of a short life, in ms. */
+export function lastMomentsMs({ lifetimeMs = 0 }: Pick<CurrentToken, "lifetimeMs">): number {
+  return Math.min(Math.floor(lifetimeMs / 10), 60_000)
+}
+
 export function toTokenCandidate(
   accessToken: string,
   leftMs: number,
