@@ -7,7 +7,7 @@ import { createServer, type Socket } from "node:net"
 import { getCACertificates, setDefaultCACertificates } from "node:tls"
 import { afterEach, expect, onTestFinished, test, vi } from "vitest"
 import type { Exchange } from "../../../src/core/oauth/types.ts"
-import { connectEarly } from "../../../src/io/oauth/early-connection.ts"
+import { connectEarly, isWaitingFor } from "../../../src/io/oauth/early-connection.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import type { PreopenedConnection } from "../../../src/core/ports/token-endpoint.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
@@ -94,6 +94,18 @@ test.each([0, 100])(
     expect(server.received).toHaveLength(1)
   },
 )
+
+test("a connection opened in advance waits for any path of its origin, until it closes", async () => {
+  const { server, accepted } = await answering()
+  const ahead = connectEarly(new URL(server.url).origin)
+
+  expect(isWaitingFor(ahead, server.url)).toBe(true)
+  expect(isWaitingFor(ahead, "http://127.0.0.1:1/token")).toBe(false)
+  await vi.waitFor(() => expect(accepted).toHaveLength(1))
+  accepted[0]?.destroy()
+
+  await expect.poll(() => isWaitingFor(ahead, server.url)).toBe(false)
+})
 
 test("a connection opened in advance is used for one request", async () => {
   const { server, accepted } = await answering()
