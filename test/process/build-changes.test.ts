@@ -115,10 +115,10 @@ test("a refresh in a hardened cluster with a storage witness runs from one scrip
   ])
 })
 
-test("the status of a single device at rest runs from the small script", async () => {
+test.for(["status", "devices"])("`%s` at rest runs from the small script", async (name) => {
   const one = await loggedIn()
 
-  expect(await filesLoadedBy(one, "status")).toEqual(["entry.cjs", "start.cjs", "fast-status.cjs"])
+  expect(await filesLoadedBy(one, name)).toEqual(["entry.cjs", "start.cjs", "fast-status.cjs"])
 })
 
 test("the bundled oauth4webapi reads metadata, tokens and errors", async () => {

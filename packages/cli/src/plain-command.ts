@@ -10,7 +10,7 @@ import type { CredentialOptions } from "./commands/basic/credential.ts"
 import type { TokenOptions } from "./commands/basic/token.ts"
 
 export interface FastPathCommand {
-  readonly name: "token" | "credential" | "status"
+  readonly name: "token" | "credential" | "status" | "devices"
   /** The other program's request, for `credential`. */
   readonly words: readonly string[]
   /** The options as the full parser would pass them to the command. */
@@ -38,6 +38,7 @@ const OPTIONS: Readonly<
   },
   credential: { "--id-token": ["idToken", null], "--username": ["username", plainWord] },
   status: {},
+  devices: {},
 }
 
 /** Returns null for a value that only the full parser understands, or rejects. */
@@ -58,6 +59,11 @@ function milliseconds(value: string): number | null {
 const DAY_SECONDS = 86_400
 /** Word processors turn the hyphens before an option into a dash, which the parser understands. */
 const OPTION = /^[-\u2010-\u2015\u2212]/
+
+/** The other commands only show the state of the login. */
+export function needsToken({ name }: FastPathCommand): boolean {
+  return name === "token" || name === "credential"
+}
 
 /** Returns null for a command line that needs the full parser. */
 export function parseFastPathCommand(argv: readonly string[]): FastPathCommand | null {

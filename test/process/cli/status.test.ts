@@ -19,19 +19,19 @@ async function startsMember({ profile }: Lab, run: () => Promise<unknown>): Prom
 }
 
 /** Leaves out the times and durations, which differ from run to run. */
-async function printedStatus(one: Lab, ...args: readonly string[]): Promise<string> {
-  const { code, stderr, stdout } = await one.run("status", ...args)
+async function printedBy(one: Lab, ...args: readonly string[]): Promise<string> {
+  const { code, stderr, stdout } = await one.run(...args)
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" })
   return stdout.replaceAll(/\b\d{10}\b|(?<=valid for ).*/g, "TIME")
 }
 
-test.for([[[]], [["--json"]]] as const)(
-  "`status` %j of a single device at rest starts no member, and prints what a member would",
+test.for([[["status"]], [["status", "--json"]], [["devices"]], [["devices", "--json"]]] as const)(
+  "%j of a single device at rest starts no member, and prints what a member would",
   async ([args]) => {
     const one = await lab({ accessTokenTtlSeconds: 3_600 })
     await one.loggedIn()
     const printed: string[] = []
-    const status = async () => printed.push(await printedStatus(one, ...args))
+    const status = async () => printed.push(await printedBy(one, ...args))
 
     expect(await startsMember(one, status)).toBe(false)
     rmSync(join(one.profile, RESTING_FILE))
