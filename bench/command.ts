@@ -1,47 +1,40 @@
 /**
- * Measures a short command with default options, as a whole process: `import`, `openSession`,
- * `ensureLogin`, `getToken` and `close`. The figures are the processor time of all its threads and
- * child processes, next to that of a command with MSAL's file cache. The commands take turns.
+ * Measures a short command with default options: `import`, `openSession`, `ensureLogin`, `getToken`
+ * and `close`. The figures are the processor time of all its threads and processes, next to that of
+ * a command with MSAL's file cache. `day.ts` weights the states of the token into a whole day.
  */
 
 import { execFileSync } from "node:child_process"
-import { mkdtempSync, writeFileSync } from "node:fs"
+import { once } from "node:events"
+import { mkdtempSync } from "node:fs"
 import { rm } from "node:fs/promises"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-
-import { buildSync } from "esbuild"
+import { pathToFileURL } from "node:url"
 
 import { LINES_MAX } from "../src/core/refresh/state/audit-log.ts"
-import type { SessionOptions } from "../src/index.ts"
 import { Authority } from "./authority.ts"
+import { type Command, CommandLab, literal, type States } from "./command-lab.ts"
+import { type Costs, HOUR_MS, MARGIN_MS, meanOfDay } from "./day.ts"
 import { hasKeychain, withKeychain } from "./keychain.ts"
 import { loggedInMsal, MSAL } from "./open.ts"
-import { buildPackage, PACKAGE } from "./package.ts"
-import { cpuMs } from "./starts.ts"
+import { buildPackage } from "./package.ts"
 import { type Line, medianOf, print, short } from "./table.ts"
 
-interface Command {
-  readonly file: string
-  readonly times: number[]
-}
-
-const literal = (value: unknown): string => JSON.stringify(value)
-const opening = (options: SessionOptions): string => `
-  import { openSession } from ${literal(PACKAGE.library)}
-  const options = ${literal(options)}
-  const session = await openSession(options)`
-
-/** Pairs `session` with a second device, which hardens the cluster. */
-const PAIRING = `
+/**
+ * Pairs `session` with a second device, which hardens the cluster. Fills the audit log, and then
+ * makes a repository the witness of both devices.
+ */
+const withWitness = (repository: string): string => `
   const { ticket } = await session.invite()
   const other = await openSession({ ...options, profile: options.profile + "-other", ticket })
-  await other.getToken()`
-
-/** Fills the audit log, and then makes a repository the witness of both devices. */
-const withWitness = (repository: string): string => `${PAIRING}
+  await other.getToken()
   for (let count = 0; count < ${2 * LINES_MAX}; count += 1) await session.getToken({ mode: "force" })
-  await Promise.all([session, other].map((one) => one.setWitnessStorage(${literal(repository)})))`
+  await Promise.all([session, other].map((one) => one.setWitnessStorage(${literal(repository)})))
+  await other.getToken({ mode: "force" })
+  await other.close()`
 
 export async function shortCommands(rounds: number): Promise<readonly Line[]> {
   print(`A short command: ${rounds} times each, in turn`)
@@ -50,7 +43,7 @@ export async function shortCommands(rounds: number): Promise<readonly Line[]> {
   try {
     const run = (desktop: NodeJS.ProcessEnv | null) => measure(rounds, home, authority, desktop)
     if (hasKeychain()) return await withKeychain(home, run)
-    print("  The row with a keychain needs gnome-keyring")
+    print("  The rows with a keychain need gnome-keyring")
     return await run(null)
   } finally {
     authority.close()
@@ -66,78 +59,80 @@ async function measure(
 ): Promise<readonly Line[]> {
   // Variables such as NODE_EXTRA_CA_CERTS would slow down every start.
   const env = { PATH: process.env["PATH"], HOME: home, ...desktop }
-  const { clientId, issuer } = await authority.start()
-  const all: Command[] = []
-  let files = 0
-  const write = (text: string): string => {
-    const file = join(home, `${(files += 1)}.mjs`)
-    writeFileSync(file, text)
-    return file
-  }
-  const timed = (file: string): Command => all[all.push({ file, times: [] }) - 1]!
-  const loggedIn = async (name: string, key: "file" | "keychain", setUp = "") => {
-    const provider = { issuer, clientId }
-    const cluster = { listen: ["127.0.0.1:0"] }
-    const options = { profile: join(home, name), provider, origins: [issuer], key, cluster }
-    const tokens = literal(await authority.mint())
-    const end = setUp === "" ? "" : "await other.close()"
-    const text = `${opening(options)}\nawait session.login(${tokens})${setUp}\n${end}\nawait session.close()`
-    execFileSync(process.execPath, [write(text)], { env })
-    return options
-  }
-  const commandOf = (options: SessionOptions, call = "await session.getToken()"): string =>
-    write(`${opening(options)}\nawait session.ensureLogin()\n${call}\nawait session.close()`)
+  const lab = new CommandLab(home, env, authority, await authority.start())
+  const url = literal(`${lab.issuer}/.well-known/openid-configuration`)
+  const node = lab.timed(lab.write(""))
+  const msal = await msalCommands(lab, join(home, "msal"), url)
 
-  const [library, cache] = await loggedInMsal(join(home, "msal"))
-  const withMsal = `import { cachedToken } from ${literal(library)}
-    const { accessToken } = await cachedToken(${literal(cache)})`
-  const url = literal(`${issuer}/.well-known/openid-configuration`)
-  const request = `await (await fetch(${url}, { headers: { authorization: accessToken } })).text()`
-  const [node, msal] = [timed(write("")), timed(write(withMsal))]
-
-  const alone = await loggedIn("alone", "file")
-  const [outfile, repository] = [join(home, "bundle.mjs"), join(home, "witness.git")]
-  const main = `import { runProgram } from ${literal(join(PACKAGE.library, "../run-program.js"))}
-    await runProgram()
-    await import(${literal(commandOf(alone))})`
-  const entryPoints = [write(main)]
-  buildSync({ entryPoints, outfile, bundle: true, platform: "node", format: "esm" })
+  const repository = join(home, "witness.git")
   execFileSync("git", ["init", "--quiet", "--bare", repository])
-  const rows: (readonly [measured: string, file: string, rival?: Command])[] = [
-    ["With a key file", commandOf(alone)],
-    [
-      "With one `session.fetch`",
-      commandOf(alone, `await (await session.fetch(${url})).text()`),
-      timed(write(`${withMsal}\n${request}`)),
-    ],
-    ["On a paired, hardened device", commandOf(await loggedIn("paired", "file", PAIRING))],
-    [
-      "The same with a storage witness and a full audit log",
-      commandOf(await loggedIn("large", "file", withWitness(repository))),
-    ],
-    ["Bundled by esbuild", outfile],
-    ["When the member starts first", commandOf({ ...alone, waitForMember: true })],
-  ]
-  if (desktop !== null)
-    rows.splice(1, 0, ["With a keychain", commandOf(await loggedIn("keychain", "keychain"))])
-  const results = rows.map(([measured, file, rival = msal]) => ({
-    measured,
-    rival,
-    ...timed(file),
-  }))
+  const alone = await lab.loggedIn("alone", "file")
+  const large = await lab.loggedIn("large", "file", withWitness(repository))
+  const file = lab.inEachState(alone)
+  const requesting = lab.timed(lab.commandOf(alone, `await (await session.fetch(${url})).text()`))
+  const withMember = lab.timed(lab.commandOf({ ...alone, waitForMember: true }))
+  const bundle = lab.inEachState(alone, lab.bundled(lab.commandOf(alone)))
+  const keychain = desktop && lab.inEachState(await lab.loggedIn("keychain", "keychain"))
+  const paired = { ...lab.inEachState(large), ask: lab.withDueAsk(large) }
+  await lab.run(rounds).finally(msal.close)
 
-  // The first round isn't counted.
-  for (let round = 0; round <= rounds; round += 1) {
-    for (const { file, times } of all) {
-      const ms = cpuMs([process.execPath, file], env)
-      if (round > 0) times.push(ms)
-    }
-  }
   const nodeMs = medianOf(node.times)
-  const lines = results.map(({ measured, rival, times }): Line => {
-    const [ms, rivalMs] = [medianOf(times), medianOf(rival.times)]
+  const line = (measured: string, ms: number, rivalMs: number): Line => {
     const beside = { [MSAL]: `${(rivalMs / nodeMs).toFixed(1)}×`, Ratio: (ms / rivalMs).toFixed(2) }
     return { measured, result: `${(ms / nodeMs).toFixed(1)}×`, beside }
-  })
-  return [...lines, { measured: "An empty program, which is 1×", result: `${short(nodeMs)} ms` }]
+  }
+  const day = (measured: string, states: States, lifetimeMs = HOUR_MS): Line =>
+    line(
+      measured,
+      meanOfDay(costsOf(states), lifetimeMs, MARGIN_MS.quorate),
+      meanOfDay(costsOf({ ...msal, old: msal.young }), lifetimeMs, MARGIN_MS.msal),
+    )
+  const one = (measured: string, { times }: Command, rival = msal.young): Line =>
+    line(measured, medianOf(times), medianOf(rival.times))
+  return [
+    day("The whole day, with a key file", file),
+    keychain && day("The day with a keychain", keychain),
+    day("The day, bundled by esbuild", bundle),
+    day("The day on a paired device", paired),
+    day("The same with tokens of eight hours", paired, 8 * HOUR_MS),
+    one("A young token", file.young),
+    one("An old token", file.old),
+    one("A refresh", file.refresh, msal.refresh),
+    one("With one `session.fetch`", requesting, msal.requesting),
+    one("When the member starts first", withMember),
+    keychain && one("A young token, with a keychain", keychain.young),
+    one("A young token, bundled", bundle.young),
+    one("A young token, paired", paired.young),
+    one("The same when it asks the storage witness", paired.ask),
+    one("A refresh, paired", paired.refresh, msal.refresh),
+    { measured: "An empty program, which is 1×", result: `${short(nodeMs)} ms` },
+  ].filter((row) => row !== null)
+}
+
+function costsOf({ ask, old, refresh, young }: States): Costs {
+  const ms = ({ times }: Command): number => medianOf(times)
+  return { young: ms(young), old: ms(old), refresh: ms(refresh), ask: ask && ms(ask) }
+}
+
+/** MSAL needs fields that the test server doesn't send, so it refreshes at a server of its own. */
+async function msalCommands(lab: CommandLab, directory: string, url: string) {
+  const [library, cache] = await loggedInMsal(directory)
+  const { tokenResponse } = (await import(pathToFileURL(library).href)) as {
+    readonly tokenResponse: () => object
+  }
+  const server = createServer((_, response) => response.end(literal(tokenResponse())))
+  await once(server.listen(0, "127.0.0.1").unref(), "listening")
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const command = (call: string, rest = ""): Command =>
+    lab.timed(
+      lab.write(`import { ${call} } from ${literal(library)}
+        const { accessToken } = await ${call}(${literal(cache)}, ${literal(endpoint)})\n${rest}`),
+    )
+  const request = `await (await fetch(${url}, { headers: { authorization: accessToken } })).text()`
+  return {
+    young: command("cachedToken"),
+    requesting: command("cachedToken", request),
+    refresh: command("refreshedToken"),
+    close: (): void => void server.close(),
+  }
 }

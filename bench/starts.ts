@@ -132,7 +132,7 @@ const BARE = `
 `
 
 /** Doesn't count processes that the command leaves running, such as the refresh worker. */
-export function cpuMs([command = "", ...args]: readonly string[], env: NodeJS.ProcessEnv): number {
+function cpuMs([command = "", ...args]: readonly string[], env: NodeJS.ProcessEnv): number {
   // In its second line, `times` prints the time of the processes that the shell has waited for.
   const measured = ["-c", '"$@" >/dev/null && times', "bash", command, ...args]
   const { status, stdout } = spawnSync("bash", measured, {

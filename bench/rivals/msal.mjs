@@ -38,8 +38,8 @@ function client(file, respond) {
 
 const encoded = (value) => Buffer.from(JSON.stringify(value)).toString("base64url")
 
-export async function logIn(file) {
-  const body = {
+export function tokenResponse() {
+  return {
     token_type: "Bearer",
     access_token: "access",
     refresh_token: "refresh",
@@ -48,12 +48,25 @@ export async function logIn(file) {
     id_token: `${encoded({ alg: "none" })}.${encoded({ sub: "user", oid: "user", tid: "tenant" })}.`,
     client_info: encoded({ uid: "user", utid: "tenant" }),
   }
-  const respond = async () => ({ status: 200, headers: {}, body })
+}
+
+export async function logIn(file) {
+  const respond = async () => ({ status: 200, headers: {}, body: tokenResponse() })
   await client(file, respond).acquireTokenByRefreshToken({
     refreshToken: "first",
     scopes,
     forceCache: true,
   })
+}
+
+/** Refreshes with `fetch`, as MSAL's own client does. That client would insist on TLS. */
+export async function refreshedToken(file, endpoint) {
+  const application = client(file, async (_, { body, headers }) => {
+    const response = await fetch(endpoint, { method: "POST", headers, body })
+    return { status: response.status, headers: {}, body: await response.json() }
+  })
+  const [account] = await application.getAllAccounts()
+  return application.acquireTokenSilent({ account, scopes, forceRefresh: true })
 }
 
 export async function cachedToken(file) {
