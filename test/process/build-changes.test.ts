@@ -27,6 +27,7 @@ import { ROOT } from "../../cluster/programs.ts"
 import { bundled, lateName } from "../../scripts/bundle.ts"
 import { withoutImpliedImports } from "../../scripts/few-chunks.ts"
 import { joinCluster } from "../../src/index.ts"
+import { profileAskNotes } from "../../src/session/profile/state/asked.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-build-changes-"))
 const command = join(directory, "application/node_modules/quorate/dist/lib/entry.cjs")
@@ -95,7 +96,7 @@ async function filesLoadedBy(one: Lab, ...args: readonly string[]): Promise<stri
   )
 }
 
-test("a refresh in a hardened cluster with a storage witness runs from one script", async () => {
+test("a refresh and an ask in a hardened cluster with a storage witness run from one script", async () => {
   const one = await loggedIn()
   const witnessStorage = join(one.directory, "witness.git")
   execFileSync("git", ["init", "--quiet", "--bare", witnessStorage])
@@ -108,11 +109,10 @@ test("a refresh in a hardened cluster with a storage witness runs from one scrip
   expect(session.status().hardened).toBe(true)
   await session.close()
 
-  expect(await filesLoadedBy(one, "token", "--force")).toEqual([
-    "entry.cjs",
-    "start.cjs",
-    "fast-path.cjs",
-  ])
+  const files = ["entry.cjs", "start.cjs", "fast-path.cjs"]
+  expect(await filesLoadedBy(one, "token", "--force")).toEqual(files)
+  profileAskNotes(one.profile).save("done", { uptimeMs: 0, wallMs: 0 })
+  expect(await filesLoadedBy(one, "token")).toEqual(files)
 })
 
 test.for(["status", "devices"])("`%s` at rest runs from the small script", async (name) => {
