@@ -44,6 +44,8 @@ export class UserStatus {
   /** The calls of this session that wait for a token, the oldest first. */
   readonly #calls = new Set<WaitTimer>()
   #shown: ClusterStatus | null = null
+  /** True if the last report was one for which {@link isStorageElecting} holds. */
+  #wasElecting = false
 
   constructor(clock: Clock, explainsAtOnce: boolean = false) {
     this.#clock = clock
@@ -106,6 +108,9 @@ export class UserStatus {
 
   #steady(status: ClusterStatus): ClusterStatus {
     const shown = this.#shown ?? status
+    // What follows that election has to last by itself.
+    if (this.#wasElecting && !isStorageElecting(status)) this.#delay.stop()
+    this.#wasElecting = isStorageElecting(status)
     if (!this.#delaysFor(replacesAfterMs(shown, status))) return status
     const { stage } = shown.stage === "relogin" ? shown : status
     return { ...status, stage, cause: shown.cause }
@@ -144,6 +149,11 @@ export class UserStatus {
   }
 }
 
+/** True if the storage witness has just answered, and is expected to bring a quorum. */
+function isStorageElecting({ cause, quorum }: ClusterStatus): boolean {
+  return cause === "token_pending" && !quorum
+}
+
 function isHandover(cause: StageCause): boolean {
   return cause === "host_lost" || cause === "starting"
 }
@@ -164,9 +174,10 @@ function replacesAfterMs(shown: ClusterStatus, next: ClusterStatus): number {
   if (!isBanner(shown) || !isBanner(next) || isSameStage(shown, next)) return 0
   // That a call has failed makes no cause certain.
   if (!mayPassByItself({ ...next, standby: undefined })) return 0
-  // A storage witness is back, but its election hasn't shown yet what else is in the way.
-  if (next.cause === "token_pending" && !next.quorum && shown.waitLength !== "brief")
-    return EXPLAIN_MS
+  // That election hasn't shown yet what else is in the way.
+  if (isStorageElecting(next) && shown.waitLength !== "brief") return EXPLAIN_MS
+  // The quorum has been missing all that time.
+  if (isStorageElecting(shown) && next.cause === "no_quorum") return 0
   // `token_pending` explains nothing, and a request to log in that is withdrawn may do harm.
   const yields = shown.cause === "token_pending" || shown.stage === "relogin"
   return GAP_MS.get(next.cause) ?? (yields ? 0 : SETTLE_MS)
