@@ -14,7 +14,7 @@ const TOOLS = Object.entries(packageJson.scripts).filter(
 )
 
 function run(command: string, argument: string) {
-  const [, ...args] = command.replace(/^\(.*\) && /, "").split(" ")
+  const [, ...args] = command.replace(/^node scripts\/install\.mjs.*? && /, "").split(" ")
   const options = { cwd: ROOT, encoding: "utf8", timeout: 60_000 } as const
   return spawnSync(process.execPath, ["--conditions=quorate-source", ...args, argument], options)
 }
