@@ -67,13 +67,13 @@ test("the reasons whose action counts as a login are those whose text says so", 
   )
 })
 
-test("the fields that 0.14.2 also sends say whether an error's hint is a plain login", () => {
+test("the fields that pass through IPC say whether an error's hint begins with a plain login", () => {
   const errors = CAUSES.map((cause) =>
     loginRequired({ ...INITIAL_CLUSTER_STATUS, stage: "relogin", cause }),
   )
   const others = errors.filter((error) => !asksForLogin(errorFromPrimary(failureToSend(error))))
 
-  expect(others).toEqual(errors.filter(({ hint }) => hint !== "call `login()`"))
+  expect(others).toEqual(errors.filter(({ hint }) => hint?.split(". ")[0] !== "call `login()`"))
   expect(others.map(({ statusCause }) => statusCause)).toEqual(
     expect.arrayContaining(["stuck", "no_credentials", "removed"]),
   )
