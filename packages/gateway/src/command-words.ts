@@ -10,6 +10,7 @@ export const CLI_HINT_REPLACEMENTS: Readonly<Record<string, string>> = {
   "login()": "`quorate login`",
   "login({ standby: true })": "`quorate login --standby`",
   "login(tokens)": "`quorate login --import FILE|-`",
+  "takeRedirect()": "its prompt",
   "logout()": "`quorate logout`",
   "leave()": "`quorate leave`",
   "status()": "`quorate status`",
