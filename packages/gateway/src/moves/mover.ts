@@ -174,7 +174,7 @@ export class Mover {
   async #leaveCluster(target: ExportTarget): Promise<void> {
     for (let tries = 1; ; tries += 1) {
       try {
-        return await exportLogin(this.#session, { ...target, sealed: true })
+        return await exportLogin(this.#session, target)
       } catch (error) {
         const isBusy = isQuorateError(error) && error.code === "HOLDS_TURN"
         if (!isBusy || tries === BUSY.tries) throw error
