@@ -2,8 +2,11 @@
 
 import { applySigned } from "../core/refresh/state/apply-signed.ts"
 import { type AuditRow, auditRows } from "../core/refresh/state/audit-log.ts"
+import type { MemberInfo } from "../core/refresh/types.ts"
 import { nodeCrypto } from "../io/crypto/node-crypto.ts"
 import { sqliteView } from "../io/storage/sqlite.ts"
+import { decodeAdmission } from "../io/wire/admission.ts"
+import { foundingMembers } from "../io/wire/members.ts"
 import { decodeProposal } from "../io/wire/proposal-name.ts"
 import { readEntry } from "../member/state/signed-entries.ts"
 import { stateOf } from "../session/profile/state/inspect.ts"
@@ -43,4 +46,14 @@ export function readAuditEvents(stateDb: string): readonly AuditEvent[] {
   return [...state.auditLog.older, ...state.auditLog.lines].flatMap((line) =>
     auditRows([line]).map((row) => ({ ...row, isInSnapshot: known.has(line) })),
   )
+}
+
+/**
+ * Returns the founders of the cluster that the profile has joined, or none if it hasn't joined.
+ *
+ * @throws if the store can't be read.
+ */
+export function readFounders(stateDb: string): readonly MemberInfo[] {
+  const admission = sqliteView(stateDb).readBlob("admission")
+  return admission === null ? [] : foundingMembers(decodeAdmission(admission).founders)
 }

@@ -6,7 +6,7 @@
 
 import type { ClusterStatus } from "#api/types"
 import { tryOrNull } from "#base/errors"
-import { type AuditEvent, readAuditEvents } from "#plugin/inspect"
+import { type AuditEvent, readAuditEvents, readFounders } from "#plugin/inspect"
 import type { Event, ActivityEntry } from "./page/picture.ts"
 
 const EVENTS: Readonly<Record<string, Event>> = {
@@ -23,7 +23,7 @@ const EVENTS: Readonly<Record<string, Event>> = {
 
 export class History {
   readonly #stateDb: string
-  /** The name of each member that was seen, because a founder has no line with its name. */
+  /** The name of each member that was seen, because the audit log drops old lines. */
   readonly #names = new Map<string, string>()
   #shown: readonly AuditEvent[] = []
   /** The status for which the store has nothing more to show. Null if it may have. */
@@ -67,6 +67,9 @@ export class History {
       ({ what }) => what in EVENTS,
     )
     if (lines === undefined) return false
+    // A founder has no line with its name.
+    for (const { id, name } of tryOrNull(() => readFounders(this.#stateDb)) ?? [])
+      if (!this.#names.has(id)) this.#names.set(id, name)
     for (const { by, member, name } of lines) if (name !== null) this.#names.set(member ?? by, name)
     const last = this.#shown.at(-1)
     const wasShown = ({ atMs, digest }: AuditEvent): boolean =>

@@ -37,6 +37,24 @@ test("the history has only committed entries with an effect, and keeps a removed
   expect(isToldEarly && line?.isInSnapshot === false).toBe(false)
 })
 
+test("the history names a founder that left before the gateway's start", async () => {
+  const { session: desk } = await loggedIn(await server(), { name: "desk" })
+  const own = { profile: directory(), name: "laptop", key: "file" } as const
+  await joinCluster({ ...own, ticket: (await desk.invite()).ticket })
+  const laptop = await open(own)
+  await laptop.getToken({ mode: "force" })
+
+  await desk.leave()
+
+  const told = (): string[] =>
+    new History(join(own.profile, "state.db"))
+      .events(laptop.status())
+      .map(({ what, who }) => `${what} ${who}`)
+  await expect
+    .poll(told)
+    .toEqual(["login desk", "joined laptop", "refreshed laptop", "removed desk"])
+})
+
 test("the dashboard lists phones, and names the command that logs in to its profile", async () => {
   const { profile, session } = await loggedIn(await server(), { name: "desk" })
   const content = new DashboardContent(session, join(profile, "state.db"))
