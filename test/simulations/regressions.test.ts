@@ -344,6 +344,29 @@ test("a takeover that waits for the quorum doesn't apply to a new login", async 
   expect(cluster.heads()).toEqual(["2.1", "2.1", "2.1"])
 })
 
+test.for([3_000, 4_000, 4_500])(
+  "a takeover without a quorum isn't sent if the quorum shows a rejection %i ms later",
+  async (laterMs) => {
+    const cluster = await Scenario.loggedIn()
+    const { network, server } = cluster.world
+    network.partition([[cluster.member(0).id, cluster.member(1).id]])
+    server.revoke(1)
+    cluster.demand(0, true)
+    await cluster.until("the login has ended", () => cluster.status(0).stage === "relogin")
+    const { posts } = server.counts
+
+    expect(await cluster.finish(cluster.at(2).takeOver(false))).toMatchObject({
+      because: "no_quorum",
+    })
+    await cluster.runFor(laterMs)
+    network.heal()
+    await cluster.runFor(MINUTE_MS)
+
+    expect(cluster.status(2).stage).toBe("relogin")
+    expect(server.counts.posts).toBe(posts)
+  },
+)
+
 test.each([0, 1, 2])(
   "a login on member %i follows a logout that is being committed",
   async (at) => {

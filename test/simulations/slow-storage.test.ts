@@ -1,9 +1,11 @@
-// Three connected devices vote beside a storage whose calls outlast the election timeout.
+// A storage whose calls outlast the election timeout.
 
 import { expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
-import { MINUTE_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { HOUR_MS, MINUTE_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { StorageError } from "../../src/core/ports/witness-storage.ts"
+import { Apart } from "./storage-household.ts"
 
 interface Household {
   readonly home: Scenario
@@ -11,6 +13,7 @@ interface Household {
   readonly others: readonly Device[]
 }
 
+/** Three connected devices vote beside the storage. */
 async function withSlowStorage(callMs: number, seed: number): Promise<Household> {
   const home = await Scenario.withDevices({
     invited: ["full", "full"],
@@ -69,4 +72,44 @@ test("a leave that runs out of time at a slower storage can be repeated", async 
 
   expect(leader.status().cause).toBe("removed")
   await expectNewTokens(household)
+})
+
+/** Two devices that are off. */
+async function eagerPair(): Promise<Apart> {
+  const options = { invited: ["full"], hasStorageWitness: true, fallback: "eager" } as const
+  return new Apart(await Scenario.withDevices(options))
+}
+
+test.for([8_000, 9_000])(
+  "with calls of %i ms, an eager device waits for the election that shows it another's request",
+  { tags: ["long"] },
+  async (callMs) => {
+    const apart = await eagerPair()
+    const { desk, home, laptop } = apart
+    await apart.meetUnderDesk()
+    apart.off(laptop)
+    home.world.server.setFaults({ failsAfterCommit: true })
+    desk.application.session.getToken({ mode: "force" }).catch(() => {})
+    await home.runUntil(() => desk.status().inDoubtSince !== null, home.nowMs + MINUTE_MS)
+    apart.part()
+    await home.runFor(2 * HOUR_MS)
+    apart.storage.callMs = callMs
+    await apart.on(laptop)
+
+    expect(await apart.getsToken(laptop, 2 * MINUTE_MS)).toBe(false)
+
+    expect(apart.harm).toEqual([])
+    expect(laptop.status().inDoubtSince).not.toBeNull()
+  },
+)
+
+test("an eager device refreshes alone if the storage can only be read", async () => {
+  const apart = await eagerPair()
+  await apart.meetUnderDesk()
+  apart.part()
+  await apart.home.runFor(2 * HOUR_MS)
+  apart.storage.refusal = (call) => (call === "write" ? new StorageError("denied") : null)
+  await apart.on(apart.laptop)
+
+  expect(await apart.getsToken(apart.laptop)).toBe(true)
 })
