@@ -44,7 +44,7 @@ export function readStoredStart(
     const blobs = readBlobs(directory.stateDb, ["profile", "view"])
     const record = readRecord(blobs, key)
     const token = rebaseTokenExpiry(decryptCachedToken(blobs.readBlob("view"), key), systemClock)
-    const cached = cachedToken({ key, token })
+    const cached = cachedToken({ key, mayWait: true, mustAsk: false, token })
     if (record === null || token === null || cached === null) return null
     if (!tokenFits(cached.accessToken, cached.leftMs, {})) return null
     if (new StandbyFiles(directory.path, key).readBinding() !== null) return null

@@ -118,7 +118,7 @@ describe("with a bucket", () => {
 
     expect(bucket.methods).toEqual(["GET"])
     expect(profileAskNotes(profile).last()?.leftMs).toBeGreaterThan(3_000_000)
-    expect((await readStoredLogin(profile)).needsSession).toBe(false)
+    expect((await readStoredLogin(profile)).mustAsk).toBe(false)
   })
 })
 
@@ -165,14 +165,14 @@ exec sh -c "$last"
 
 test("without a witness, only the device without the vote asks, also through another process", async () => {
   const { desk, profile, run } = await paired()
-  expect((await readStoredLogin(profile)).needsSession).toBe(true)
+  expect((await readStoredLogin(profile)).mustAsk).toBe(true)
   expect(existsSync(join(desk, "asked"))).toBe(false)
   await open({ profile, cluster: { listen }, waitForMember: true })
   pause(profile)
 
   await run((client) => client.getToken())
 
-  await expect.poll(async () => (await readStoredLogin(profile)).needsSession).toBe(false)
+  await expect.poll(async () => (await readStoredLogin(profile)).mustAsk).toBe(false)
 })
 
 test("a program that the witness's git has started doesn't ask", async () => {
@@ -180,7 +180,7 @@ test("a program that the witness's git has started doesn't ask", async () => {
   const before = starts()
   vi.stubEnv("QUORATE_WITNESS_GIT", "1")
   try {
-    expect((await readStoredLogin(profile)).needsSession).toBe(false)
+    expect((await readStoredLogin(profile)).mustAsk).toBe(false)
     expect(await epoch()).toBe(1)
     expect(starts()).toBe(before)
   } finally {
@@ -225,9 +225,9 @@ test("a paired device asks right after an update from a release without the note
   const { as, desk, profile } = await paired()
   const single = await loggedIn(as)
   await single.session.close()
-  const needsSession = (): Promise<unknown[]> =>
+  const mustAsk = (): Promise<unknown[]> =>
     Promise.all(
-      [desk, profile, single.profile].map(async (one) => (await readStoredLogin(one)).needsSession),
+      [desk, profile, single.profile].map(async (one) => (await readStoredLogin(one)).mustAsk),
     )
   for (const one of [desk, profile, single.profile]) {
     const { key, token } = await readStoredLogin(one)
@@ -237,7 +237,7 @@ test("a paired device asks right after an update from a release without the note
     storage.close()
     rmSync(join(one, "asked"), { force: true })
   }
-  expect(await needsSession()).toEqual([true, true, false])
+  expect(await mustAsk()).toEqual([true, true, false])
 
   for (const one of [desk, profile]) {
     const session = await open({ profile: one, waitForMember: false })
@@ -249,6 +249,6 @@ test("a paired device asks right after an update from a release without the note
     await session.close()
   }
 
-  expect(await needsSession()).toEqual([false, false, false])
+  expect(await mustAsk()).toEqual([false, false, false])
   expect([desk, profile].map((one) => existsSync(join(one, "asked")))).toEqual([false, true])
 })
