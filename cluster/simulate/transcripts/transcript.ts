@@ -1,4 +1,4 @@
-/** Writes down what the members of a scenario do: one line for each input, message and effect. */
+/** Records what the members of a scenario do: one line for each input, message and effect. */
 
 import type { WireMessage } from "../../../src/core/ports/transport.ts"
 import type { Entry, RaftMessage, Write } from "../../../src/core/raft/types.ts"
