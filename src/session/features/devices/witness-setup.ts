@@ -39,10 +39,14 @@ export function areVotesComing(status: ClusterStatus): boolean {
   const { members, storageWitness } = status
   // The other device may have exited while this one still checks the storage and saves its URL.
   if (hasVotingStorage(status) && !isAnotherConnected(status)) return storageWitness === "pending"
-  if (storageWitness === "ok" && hasVotingStorage(status)) return false
+  // A device without the URL gets its vote too, and can then add the URL while the other is off.
+  const isSettled = storageWitness === "ok" || storageWitness === "not_configured"
+  if (isSettled && hasVotingStorage(status)) return false
   const devices = members.filter(({ id }) => !isStorageWitness(id))
   const isPair = devices.length === 2 && devices.every(({ capability }) => capability === "full")
-  return isPair && isAnotherConnected(status) && PASSING_STATES.includes(storageWitness)
+  return (
+    isPair && isAnotherConnected(status) && (isSettled || PASSING_STATES.includes(storageWitness))
+  )
 }
 
 /**

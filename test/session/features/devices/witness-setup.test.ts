@@ -75,6 +75,14 @@ test("a pairing waits for a new witness's first object, but not for a storage th
   expect(waits).toEqual([true, true, false, false])
 })
 
+test("a newcomer without the storage's URL waits for its vote too", () => {
+  const waits = (["learner", "voter"] as const).map((role) =>
+    areVotesComing({ ...statusWith(role), storageWitness: "not_configured" }),
+  )
+
+  expect(waits).toEqual([true, false])
+})
+
 test("a request for a vote that reaches no voter says that it still takes effect", async () => {
   const two = statusWith("voter")
   const away = two.members.map((one) => ({
