@@ -66,7 +66,12 @@ test("the token JSON has exactly the documented keys", () => {
 })
 
 test("a status that was read from a gateway's JSON contains everything about the login and its members", () => {
-  const members = SETTLED.members.map((one) => ({ ...one, release: "0.3.0", turnedAway: "busy" }))
+  const members = SETTLED.members.map((one) => ({
+    ...one,
+    neverMet: true,
+    release: "0.3.0",
+    turnedAway: "busy",
+  }))
   const login = { ...SETTLED, loginEndsAt: 2_000_000, lostScope: "files", members }
   const hardened = { ...login, hardened: true, withoutHybridKey: ["z6MkB.1"] }
 
