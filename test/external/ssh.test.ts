@@ -5,6 +5,7 @@
 import { execFileSync } from "node:child_process"
 import { createHash } from "node:crypto"
 import {
+  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -124,7 +125,7 @@ test("the executable logs in without Node, and adds a second machine over SSH, o
   expect(again).toMatchObject({ code: 0, stderr: expect.stringContaining("has quorate already") })
   expect(invited).toMatchObject({ code: 0, stdout: "nas shares the login now.\n" })
   expect(invited.stderr).toContain("nas has quorate now")
-  expect(invited.stderr).not.toContain("QUORATE1")
+  expect(invited.stderr).not.toMatch(/QUORATE\d/)
   expect(invited.stderr).not.toContain("only through SSH")
   expect(hashOf(copy)).toBe(hashOf(executable))
   expect(tokens[0]).toMatchObject({ code: 0, stdout: expect.stringMatching(/./) })
@@ -147,7 +148,10 @@ async function onlySsh() {
   await connect(laptop, nas, "10.77.0.3")
   dropIncoming(laptop)
   dropIncoming(nas, 22)
-  const command = `#!/bin/sh\nexec ${process.execPath} ${programOf("packages/cli/src/entry.ts")} "$@"\n`
+  // `script` hides the system's Node.
+  const node = join(directory, "node")
+  copyFileSync(process.execPath, node)
+  const command = `#!/bin/sh\nexec ${node} ${programOf("packages/cli/src/entry.ts")} "$@"\n`
   for (const bin of [
     join(laptop.home, "bin"),
     join(nas.home, "bin"),
@@ -224,7 +228,7 @@ test("without a terminal, the commands for the storage witness are named, and th
   expect(invited.stderr).toContain("Run `quorate witness URL` here, and then on nas.")
   const tokenOf = (machine: Machine) => script(machine, `exec quorate token`)
   expect(await tokenOf(nas)).toMatchObject({ code: 0, stdout: (await tokenOf(laptop)).stdout })
-  expect((await laptop.run(["devices"])).stdout).toMatch(/laptop.*leader/)
+  expect((await script(laptop, "exec quorate devices")).stdout).toMatch(/laptop.*leader/)
   for (const machine of [laptop, nas])
     expect(await script(machine, `exec quorate witness ${storage}`)).toMatchObject({
       code: 0,
