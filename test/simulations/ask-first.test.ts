@@ -167,6 +167,7 @@ test.each([
 ])("after %s, the storage gets its pause", async (_, error, holdMs) => {
   const { call, home, laptop, storage } = await household()
   storage.refusal = () => error
+  if (error.mayAwaitApproval) await call(laptop).then(() => home.runFor(PAUSE_MS))
   await call(laptop)
   const { reads } = storage.counts
 
@@ -177,6 +178,17 @@ test.each([
   await home.runFor(MINUTE_MS)
   await call(laptop)
   expect(storage.counts.reads).toBe(reads + 1)
+})
+
+test("one slow SSH connection doesn't keep a device at the previous login", async () => {
+  const { call, desk, home, laptop, storage } = await household()
+  storage.refusal = () => new SshSilence("no output")
+  await call(laptop)
+  storage.refusal = () => null
+  await home.login(desk)
+  await home.runFor(PAUSE_MS)
+
+  expect((await call(laptop)).epoch).toBe(2)
 })
 
 test("connected devices read no storage, and wait for one round trip", async () => {

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest"
 
+import { SshSilence, StorageError } from "../../../src/core/ports/witness-storage.ts"
 import { ASK_EVERY_MS, ASK_MS, AskNotes, momentOf } from "../../../src/core/refresh/ask-notes.ts"
 
 function device(text: string | null = null) {
@@ -15,7 +16,7 @@ function device(text: string | null = null) {
 
 test("a device has a note only while it needs the others, and then asks at once", () => {
   const { notes } = device()
-  notes.hold(1_000)
+  notes.storageFailed(new StorageError("denied"))
   expect(notes.last()).toBeNull()
 
   notes.setNeeded(true)
@@ -66,15 +67,33 @@ test("a hold outlasts later notes, until its time is over or the storage answers
   const { notes, pass } = device()
   const holdMs = 3 * ASK_EVERY_MS
   notes.save("open")
-  notes.hold(holdMs)
+  notes.storageFailed(new StorageError("unavailable", "429", holdMs))
   notes.save("behind")
   expect(notes.last()).toMatchObject({ leftMs: holdMs, isHeld: true })
   pass(holdMs)
   expect(notes.last()).toMatchObject({ leftMs: 0, isHeld: false })
 
-  notes.hold(holdMs)
-  notes.hold(0)
+  notes.storageFailed(new StorageError("unavailable", "429", holdMs))
+  notes.storageResponded()
   expect(notes.last()).toMatchObject({ leftMs: 0, isHeld: false })
+})
+
+test.for([
+  [["silent"], false],
+  [["silent", "silent"], true],
+  [["silent", "responds", "silent"], false],
+  [["silent", "offline", "silent"], false],
+] as const)("only a repeated silence of SSH begins a hold: %j", ([calls, isHeld]) => {
+  const { notes } = device()
+
+  for (const call of calls) {
+    notes.save("open")
+    if (call === "responds") notes.storageResponded()
+    else
+      notes.storageFailed(call === "silent" ? new SshSilence("") : new StorageError("unreachable"))
+  }
+
+  expect(notes.last()?.isHeld).toBe(isHeld)
 })
 
 test.each(["", '{"state":', '{"wallMs":"soon"}'])(

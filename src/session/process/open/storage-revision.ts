@@ -9,7 +9,6 @@ import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { Log } from "../../../core/ports/log.ts"
 import { StorageError } from "../../../core/ports/witness-storage.ts"
 import { ASK_MS, type AskNotes } from "../../../core/refresh/ask-notes.ts"
-import { askHoldMs } from "../../../core/refresh/storage-retries.ts"
 import type { ProfileDirectory } from "../../../io/machine/profile.ts"
 import { readBlobs } from "../../../io/storage/sqlite.ts"
 import type { ClusterOptions } from "../../../io/wire/options/session.ts"
@@ -53,12 +52,14 @@ export async function hasStorageChanged(check: RevisionCheck): Promise<boolean> 
       connectSeconds: CONNECT_S,
     }
     const open = objectsOf(url, access, log, AbortSignal.any([ended.signal, closed]))
-    return (await open(objectName(witness.clusterId)).read())?.revision !== witness.revision
+    const found = await open(objectName(witness.clusterId)).read()
+    askNotes.storageResponded()
+    return found?.revision !== witness.revision
   } catch (error) {
     // The member's start says what is wrong with the profile.
     if (!(error instanceof StorageError)) return true
     log?.info("cannot use the storage witness", { problem: error.problem, error })
-    if (!closed.aborted) askNotes.hold(askHoldMs(error))
+    if (!closed.aborted) askNotes.storageFailed(error)
     return false
   } finally {
     clearTimeout(timer)

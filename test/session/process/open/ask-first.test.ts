@@ -144,7 +144,7 @@ exec sh -c "$last"
     return { ...pair, calls: () => readFileSync(calls!, "utf8"), fail }
   }
 
-  test("an outage counts for five minutes, and a silent agent for an hour", async () => {
+  test("an outage or one silence counts for five minutes, and a silent agent for an hour", async () => {
     const { calls, epoch, fail, profile } = await withGit()
     const before = starts()
     const last = () => profileAskNotes(profile).last()
@@ -154,11 +154,15 @@ exec sh -c "$last"
     expect(calls()).toBe("1\n")
     expect(last()).toMatchObject({ state: "done", isHeld: false })
 
-    pause(profile)
     fail("exec sleep 30")
-    const session = await open({ profile, waitForMember: undefined })
-    expect((await session.getToken()).epoch).toBe(1)
-    await expect.poll(last).toMatchObject({ isHeld: true })
+    for (const isHeld of [false, true]) {
+      pause(profile)
+      const session = await open({ profile, waitForMember: undefined })
+      expect((await session.getToken()).epoch).toBe(1)
+      await expect.poll(() => readFileSync(join(profile, "asked"), "utf8")).toContain("wasSilent")
+      await expect.poll(last).toMatchObject({ state: "done", isHeld })
+      await session.close()
+    }
     expect(starts()).toBe(before)
   })
 })
