@@ -29,6 +29,13 @@ function filesOf(profile: string): readonly string[] {
   return readdirSync(profile).toSorted()
 }
 
+/** A reader of SQLite leaves an index and an empty write-ahead log behind. */
+function contentsOf(profile: string): readonly (readonly [string, string])[] {
+  return filesOf(profile)
+    .map((name) => [name, readFileSync(join(profile, name), "base64")] as const)
+    .filter(([name, bytes]) => !name.endsWith("-shm") && !(name.endsWith("-wal") && bytes === ""))
+}
+
 /**
  * Makes a profile that is logged in. Its key is in the keychain, because no option names another
  * place.
@@ -70,7 +77,7 @@ test("a new profile keeps its key only in the keychain, if there is one", async 
 test("a locked keychain has its own error and changes nothing, and the profile opens once it is unlocked", async () => {
   const at = await desktop()
   const one = await loggedIn(at)
-  const before = filesOf(one.profile)
+  const before = contentsOf(one.profile)
 
   at.lock()
 
@@ -81,7 +88,7 @@ test("a locked keychain has its own error and changes nothing, and the profile o
     })
   }
   expect((await one.run("doctor")).stdout).toMatch(/fault +key +the keychain can't be unlocked/)
-  expect(filesOf(one.profile)).toEqual(before)
+  expect(contentsOf(one.profile)).toEqual(before)
   await at.unlock()
   expect(await one.json("token")).toMatchObject({ code: 0, value: { generation: 1 } })
 })
