@@ -95,20 +95,39 @@ test.for([8_000, 9_000])(
     await home.runFor(2 * HOUR_MS)
     apart.storage.callMs = callMs
     await apart.on(laptop)
+    const causes = new Set()
+    const { session } = laptop.application
+    session.subscribe(() => causes.add(session.status().cause))
 
     expect(await apart.getsToken(laptop, 2 * MINUTE_MS)).toBe(false)
 
     expect(apart.harm).toEqual([])
     expect(laptop.status().inDoubtSince).not.toBeNull()
+    expect(causes).toContain("token_pending")
+    expect(causes).not.toContain("too_late")
   },
 )
 
-test("an eager device refreshes alone if the storage can only be read", async () => {
+test.for<readonly [string, (apart: Apart) => unknown]>([
+  [
+    "can only be read",
+    ({ storage }) =>
+      (storage.refusal = (call) => (call === "write" ? new StorageError("denied") : null)),
+  ],
+  [
+    "was removed while it was off",
+    (apart) =>
+      apart.run(apart.desk, "remove", { member: apart.witnessOf(apart.desk), holderIsGone: false }),
+  ],
+])("an eager device refreshes alone if the storage %s", async ([, change]) => {
   const apart = await eagerPair()
   await apart.meetUnderDesk()
+  apart.off(apart.laptop)
+  await apart.home.runFor(MINUTE_MS)
+  await change(apart)
+  await apart.home.runFor(MINUTE_MS)
   apart.part()
   await apart.home.runFor(2 * HOUR_MS)
-  apart.storage.refusal = (call) => (call === "write" ? new StorageError("denied") : null)
   await apart.on(apart.laptop)
 
   expect(await apart.getsToken(apart.laptop)).toBe(true)

@@ -424,6 +424,14 @@ test("a member without a quorum reports why its own attempt failed", () => {
   expect(stage(state(LOGIN), own)).toBe("ready")
 })
 
+test("an attempt that has yielded to an election at the storage isn't shown as a failure", () => {
+  const yielded = { ...expired, quorum: false, trouble: "too_late" }
+
+  expect(stage(state(LOGIN), { ...yielded, causeWithoutQuorum: "token_pending" })).toBe(
+    "connecting token_pending",
+  )
+})
+
 test("a doubt is blamed on the quorum once a later outcome can't be committed", () => {
   const doubt = state(LOGIN, lock(), report(2, DOUBT))
   const alone = { ...expired, isCommitting: true, quorum: false }
