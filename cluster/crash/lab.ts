@@ -13,7 +13,11 @@ import { join } from "node:path"
 import { text } from "node:stream/consumers"
 
 import { COMMITTER_FILES } from "../../src/io/machine/committer-files.ts"
-import { openProfileDirectory, type ProfileDirectory } from "../../src/io/machine/profile.ts"
+import {
+  openProfileDirectory,
+  type ProfileDirectory,
+  RESTING_FILE,
+} from "../../src/io/machine/profile.ts"
 import { attempts } from "../harness/journals.ts"
 import { Account } from "../nemesis/account.ts"
 import { programOf } from "../programs.ts"
@@ -132,7 +136,7 @@ export class Lab {
   #litter(): string | null {
     const { path, ...files } = this.directory
     const names = Object.values(files).map((file) => String(file).slice(path.length + 1))
-    const known = [...names, ...COMMITTER_FILES, ".gitignore"]
+    const known = [...names, ...COMMITTER_FILES, RESTING_FILE, ".gitignore"]
     for (const name of readdirSync(path)) {
       if (!known.includes(name.replace(/-(?:wal|shm|journal)$/, "")))
         return `${name} was left behind`
