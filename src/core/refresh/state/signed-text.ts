@@ -5,8 +5,10 @@
 
 import type { EncryptedToken, TokenPair, LockNumber } from "../types.ts"
 
-export const hex = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")
+/** Each hybrid key and wrapped key in a roster has over a kilobyte, so this is a table. */
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"))
+
+export const hex = (bytes: Uint8Array): string => bytes.reduce((text, byte) => text + HEX[byte], "")
 
 const encrypted = (value: EncryptedToken): string =>
   `${value.algorithm}.${value.key}.${hex(value.bytes)}`
