@@ -15,7 +15,7 @@ export const CONFIRMED_MS = 30_100
 /** Peers also have to reconnect and elect a leader, whereas each attempt calls the storage. */
 const STEADY_MS = 45_000
 /** With any other state, the storage responds but is of no use to the member. */
-const USABLE = [undefined, "ok", "pending", "unreachable"]
+const USABLE = ["ok", "pending", "unreachable"]
 
 export class Quorums {
   readonly #world: () => Watched
@@ -56,7 +56,9 @@ export class Quorums {
     const image = storage?.object?.image
     if (image === undefined || !image.readers.some(({ id }) => id === member.id)) return null
     if (storage?.hasServed(member, scheduler.nowMs - forMs) !== true) return null
-    if (!USABLE.includes(member.coordinator?.status().storageWitness)) return null
+    // The status is silent about a witness that was removed, and still has its vote.
+    const state = member.coordinator?.status().storageWitness
+    if (state === undefined ? storage.hasRejected(member) : !USABLE.includes(state)) return null
     return replicas.find(({ id }) => id === image.witness) ?? null
   }
 

@@ -98,6 +98,11 @@ export class SimulatedStorage {
     return read === this.#loaded.get(member) ? read?.image : undefined
   }
 
+  /** True if the member may have refused the object that it has read last. */
+  hasRejected(member: SimulatedMember): boolean {
+    return this.#read.has(member) && this.knownTo(member) === undefined
+  }
+
   #isCutOff(member: SimulatedMember): boolean {
     return member.offline || this.unreachableFrom.has(member)
   }
