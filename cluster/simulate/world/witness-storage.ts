@@ -80,6 +80,8 @@ export class SimulatedStorage {
   readonly #read = new Map<SimulatedMember, StoredObject>()
   /** The objects that each member has accepted, and so could open. */
   readonly #loaded = new Map<SimulatedMember, StoredObject | undefined>()
+  /** The members whose process runs the witness now. */
+  readonly #running = new Set<SimulatedMember>()
 
   constructor(world: ProfileWorld, newProfile: () => SimulatedMember) {
     this.#world = world
@@ -98,9 +100,9 @@ export class SimulatedStorage {
     return read === this.#loaded.get(member) ? read?.image : undefined
   }
 
-  /** True if the member may have refused the object that it has read last. */
+  /** True if the member has read the object, but doesn't run the witness from it. */
   hasRejected(member: SimulatedMember): boolean {
-    return this.#read.has(member) && this.knownTo(member) === undefined
+    return this.#read.has(member) && !this.#running.has(member)
   }
 
   #isCutOff(member: SimulatedMember): boolean {
@@ -112,6 +114,7 @@ export class SimulatedStorage {
     this.#troubleMs.delete(member)
     this.#read.delete(member)
     this.#loaded.delete(member)
+    this.#running.delete(member)
     if (!this.isConfigured(member)) return options
     if (this.wantsVote(member)) writeNote(options.storage, { wantsVote: true })
     const place = this.haveOtherUrl.has(member) ? "elsewhere" : "object"
@@ -249,7 +252,10 @@ export class SimulatedStorage {
         transport.start({
           ...handlers,
           peer: (id, isUp, program) => {
-            if (isUp && isStorageWitness(id)) this.#loaded.set(member, this.#read.get(member))
+            if (isUp && isStorageWitness(id)) {
+              this.#loaded.set(member, this.#read.get(member))
+              this.#running.add(member)
+            } else if (isStorageWitness(id)) this.#running.delete(member)
             handlers.peer(id, isUp, program)
           },
           message: (from, message) => {
