@@ -11,14 +11,7 @@ import {
 const { Member, Status } = description.components.schemas
 
 /** These fields are for programs on the same machine. */
-const UNSENT = [
-  "inDoubtSince",
-  "lastResponse",
-  "clockOffsetMs",
-  "invitedBy",
-  "knowsOnly",
-  "neverMet",
-]
+const UNSENT = ["inDoubtSince", "lastResponse", "clockOffsetMs", "invitedBy", "knowsOnly"]
 const jsonName = (name: string): string =>
   name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 
