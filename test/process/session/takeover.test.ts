@@ -194,7 +194,7 @@ test(
     // no newer one.
     for (const one of [ipcClients[0]!, newcomer]) {
       expect((await one.token()).generation).toBe(1)
-      expect(await one.status()).toMatchObject({ stage: "ready", cause: "host_silent" })
+      await expect.poll(() => one.status()).toMatchObject({ stage: "ready", cause: "host_silent" })
     }
     expect(primariesSoFar(at.profile)).toBe(1)
     expect(at.server.counters().posts).toBe(0)
