@@ -8,6 +8,7 @@ import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
 
+import { freePort } from "../../../cluster/free-port.ts"
 import { INITIALIZE } from "../../../packages/mcp/test/client.ts"
 import { remoteServer } from "../../../packages/mcp/test/remote.ts"
 import { visit } from "./person.ts"
@@ -34,7 +35,10 @@ async function logIn(reader: Reader, given: Given): Promise<void> {
 
 async function logInToMcp(reader: Reader, { mcpOptions, mcpUrl }: Given): Promise<void> {
   reader.logsIn = true
-  expect(await reader.run(["mcp", "login", mcpUrl, ...mcpOptions])).toMatchObject({ code: 0 })
+  // A client with a metadata URL has only one port for the browser's response, so it must be free.
+  const login = ["mcp", "login", mcpUrl, String(await freePort()), ...mcpOptions]
+  const { code, stderr } = await reader.run(login)
+  expect(code, stderr).toBe(0)
   reader.logsIn = false
 }
 
