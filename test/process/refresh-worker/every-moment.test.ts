@@ -297,9 +297,11 @@ test("a committer that can't reach the storage tries again", { tags: "full" }, a
   restoreStorage()
 
   const session = await other()
-  await expect.poll(async () => (await session.getToken()).generation).toBe(2)
-  expect(await session.getToken({ mode: "force" })).toMatchObject({ generation: 3 })
-  expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
+  // A committer that had older keys encrypts its pair again, which takes another generation.
+  await expect.poll(async () => (await session.getToken()).generation).toBeGreaterThan(1)
+  expect(as.counters().refreshes).toBe(1)
+  await session.getToken({ mode: "force" })
+  expect(as.counters()).toMatchObject({ refreshes: 2, tokensSentTwice: 0, familiesRevoked: 0 })
 })
 
 test(
