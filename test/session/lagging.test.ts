@@ -49,7 +49,9 @@ class LaggingMember extends Announcer<CoordinatorEvent> {
 
   used(): void {}
 
-  async catchUp(): Promise<void> {}
+  async readNews(): Promise<void> {}
+
+  async askVoters(): Promise<void> {}
 
   /** Like the planner, ignores a demand that names an outdated token. */
   demand({ generation }: Demand): void {

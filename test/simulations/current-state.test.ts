@@ -286,7 +286,7 @@ describe("a takeover", () => {
     const { desk, home } = apart
     if (hasPreview) await apart.run(desk, "take-over", { preview: true })
     await laptopLeavesWithLock(apart)
-    if (isKnown) await home.finish(desk.application.shared.catchUp())
+    if (isKnown) await home.finish(desk.application.shared.readNews())
 
     await expect(apart.run(desk, "take-over", { preview: false })).rejects.toMatchObject({
       code: "HOLDS_TURN",

@@ -94,7 +94,7 @@ async function deskRefreshes({ desk, home }: Stage): Promise<void> {
 /** Only the other's act makes a view stale, so neither begins with a conflict. */
 async function bothCatchUp(stage: Stage): Promise<void> {
   await deskRefreshes(stage)
-  await stage.home.finish(stage.home.at(stage.laptop).catchUp())
+  await stage.home.finish(stage.home.at(stage.laptop).readNews())
   await stage.home.runFor(SETTLED_MS)
 }
 

@@ -12,7 +12,8 @@ export function withoutMember(source: TokenSource, refusal: () => QuorateError):
     hurry: () => {},
     suspend: async () => {},
     resume: () => {},
-    catchUp: async () => {},
+    readNews: async () => {},
+    askVoters: async () => {},
     confirmState: async () => false,
     watchStatus: () => () => {},
   })

@@ -16,7 +16,8 @@ export function coordinatorOf(source: TokenSource, administration: Administratio
     hurry: administration.hurry.bind(administration),
     suspend: administration.suspend.bind(administration),
     resume: administration.resume.bind(administration),
-    catchUp: administration.catchUp.bind(administration),
+    readNews: administration.readNews.bind(administration),
+    askVoters: administration.askVoters.bind(administration),
     confirmState: administration.confirmState.bind(administration),
     watchStatus: administration.watchStatus.bind(administration),
   }

@@ -27,7 +27,7 @@ export interface SessionHandover {
   pendingAsk(): Promise<void> | null
   /** How many used clusters the profile has replaced. Epochs begin again in each. */
   earlierClusters(): number
-  /** See `Administration.catchUp`. */
+  /** See `Administration.readNews`. */
   readNews(): Promise<void>
   /**
    * Waits until the status includes everything that was committed before the call.

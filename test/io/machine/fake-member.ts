@@ -26,7 +26,9 @@ export class FakeMember implements Coordinator {
 
   hurry(): void {}
 
-  async catchUp(): Promise<void> {}
+  async readNews(): Promise<void> {}
+
+  async askVoters(): Promise<void> {}
 
   async confirmState(): Promise<boolean> {
     return false

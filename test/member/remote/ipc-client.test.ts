@@ -169,16 +169,16 @@ test("an IPC client that closes tells the primary process that its token was use
 
 test("many callers of an IPC client share one look at the storage witness, and get its result", async () => {
   const { coordinator, member } = await guest()
-  const catchUp = vi.fn<() => Promise<void>>(async () => void (member.current = TOKEN))
-  Object.assign(member, { catchUp })
-  await coordinator.catchUp()
-  expect(catchUp).not.toHaveBeenCalled()
+  const readNews = vi.fn<() => Promise<void>>(async () => void (member.current = TOKEN))
+  Object.assign(member, { readNews })
+  await coordinator.readNews()
+  expect(readNews).not.toHaveBeenCalled()
   member.told = { storageWitness: "ok" }
   await coordinator.suspend()
 
-  await Promise.all(Array.from({ length: 50 }, async () => coordinator.catchUp()))
+  await Promise.all(Array.from({ length: 50 }, async () => coordinator.readNews()))
 
-  expect(catchUp).toHaveBeenCalledOnce()
+  expect(readNews).toHaveBeenCalledOnce()
   expect(coordinator.token()).toEqual({ ...TOKEN, expiresAtMs: expect.any(Number) })
 })
 

@@ -28,7 +28,7 @@ export async function removeMember(
     coordinator
       .status()
       .members.find((member) => publicKeyFromMemberId(member.id) === publicKeyFromMemberId(id))
-  if (find() === undefined) await keepAliveDuring(coordinator.catchUp())
+  if (find() === undefined) await keepAliveDuring(coordinator.readNews())
   const known = find()
   const settings = provider.hasMoved ? provider.settings() : coordinator.provider()
   const isPublic = settings === null || settings.clientAuthentication === "none"

@@ -83,7 +83,7 @@ export interface AttemptDependencies {
   readonly loginRequests?: LoginRequests | undefined
   readonly coordinator: Pick<
     Coordinator,
-    "catchUp" | "confirmState" | "resume" | "status" | "subscribe" | "token"
+    "readNews" | "confirmState" | "resume" | "status" | "subscribe" | "token"
   >
   readonly inbox: RedirectInbox
   readonly queue: AnswerQueue

@@ -10,7 +10,7 @@ import type { ClusterStatus, Coordinator } from "../../../core/ports/coordinator
 import { raceWithAbort } from "../../../io/machine/keep-alive.ts"
 import { isReady, waitUntil } from "../status/wait-for-status.ts"
 
-type Cluster = Pick<Coordinator, "catchUp" | "confirmState" | "status"> &
+type Cluster = Pick<Coordinator, "readNews" | "confirmState" | "status"> &
   Partial<Pick<Coordinator, "clock">>
 
 /** How long to wait for a coordinator that can't confirm its state, in ms. */
@@ -54,7 +54,7 @@ export async function tryToCatchUp(
 /** A fleet can't confirm. */
 async function confirmOrWait(cluster: Cluster, ended: AbortSignal): Promise<boolean> {
   if (await cluster.confirmState()) return true
-  await cluster.catchUp()
+  await cluster.readNews()
   return waitUntil(cluster, ended, READY_MS, isReady)
 }
 

@@ -47,7 +47,7 @@ export async function hasStoredLogin(
   await waitUntil(coordinator, signal, OWN_LOG_MS, (status) => !isApplyingOwnLog(status))
   await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
   if (coordinator.status().stage === "relogin" || coordinator.status().cause === "app_outdated") {
-    await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
+    await keepAliveDuring(raceWithAbort(coordinator.readNews(), signal))
     await waitUntil(coordinator, signal, FIRST_TOKEN_MS, isDecided)
   }
   const status = coordinator.status()
@@ -67,7 +67,7 @@ export async function waitForNewsAfterRejection(
   coordinator: Coordinator,
   signal: AbortSignal,
 ): Promise<void> {
-  await keepAliveDuring(raceWithAbort(coordinator.catchUp(), signal))
+  await keepAliveDuring(raceWithAbort(coordinator.readNews(), signal))
   const isOver = ({ holder, inDoubtSince }: ClusterStatus): boolean =>
     holder === null || inDoubtSince !== null
   await waitUntil(coordinator, signal, ATTEMPT_MS, isOver)

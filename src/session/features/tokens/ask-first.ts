@@ -22,7 +22,7 @@ const POLL_MS = 25
 
 export interface AskFirstParts {
   readonly clock: Clock
-  readonly shared: Pick<Coordinator, "catchUp" | "status">
+  readonly shared: Pick<Coordinator, "askVoters" | "status">
   readonly askNotes: AskNotes
   /** See `LateStart`. */
   readonly start?: { attempt(): Promise<boolean> } | undefined
@@ -123,6 +123,6 @@ export class AskFirst {
     const hasChanged = await hasStorageChanged?.()
     if (hasChanged != null) askNotes.save(hasChanged ? "behind" : "done", began)
     if (hasChanged === false) return
-    if (start === undefined || (await start.attempt())) await shared.catchUp(true)
+    if (start === undefined || (await start.attempt())) await shared.askVoters()
   }
 }

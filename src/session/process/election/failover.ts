@@ -247,12 +247,20 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     await this.#currentOrNext()
   }
 
-  async catchUp(asksQuorum = false): Promise<void> {
-    if (!asksQuorum) return this.#current?.catchUp()
+  /** The former name of `readNews`, which one test still calls. */
+  catchUp(): Promise<void> {
+    return this.readNews()
+  }
+
+  async readNews(): Promise<void> {
+    return this.#current?.readNews()
+  }
+
+  async askVoters(): Promise<void> {
     const coordinator = await this.#currentOrNext().catch(() => null)
-    await coordinator?.catchUp(true)
+    await coordinator?.askVoters()
     // The primary process was a command that has ended first.
-    if (coordinator !== null && !this.#isCurrent(coordinator)) await this.catchUp(true)
+    if (coordinator !== null && !this.#isCurrent(coordinator)) await this.askVoters()
   }
 
   async confirmState(failFast?: boolean): Promise<boolean> {

@@ -51,7 +51,7 @@ async function withoutQuorum(
     },
     {
       coordinator: {
-        catchUp: async () => {},
+        readNews: async () => {},
         confirmState: async () => false,
         resume: () => {},
         status: () => ({ ...status, quorum }) as never,
