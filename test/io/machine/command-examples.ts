@@ -72,8 +72,8 @@ export const EXAMPLES: Examples = {
     argument: { preview: false },
     answer: { type: "possible", survivors, best: "m.1", holder: "m.2" },
   },
-  admit: { argument: { newcomer }, answer: new Uint8Array(5) },
-  "leave-ticket": { argument: { lifetimeMs: 1_000 }, answer: "QUORATE1" },
+  admit: { argument: { newcomer, vote: true }, answer: new Uint8Array(5) },
+  "leave-ticket": { argument: { lifetimeMs: 1_000, vote: true }, answer: "QUORATE1" },
   harden: { argument: { preview: true }, answer: undefined },
   "witness-storage": {
     argument: {
