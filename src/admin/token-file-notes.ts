@@ -5,7 +5,7 @@
  */
 
 import { createHash } from "node:crypto"
-import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { mkdirSync, readdirSync, readFileSync, unlinkSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 import { tryOrNull } from "../core/base/errors.ts"
@@ -91,6 +91,6 @@ export function removeCopiesOfOwn(profile: string, note: TokenFileNote | null): 
     for (const name of tryOrNull(() => readdirSync(folder)) ?? []) {
       if (!name.startsWith(basename(note.path) + COPY)) continue
       const copy = join(folder, name)
-      tryOrNull(() => isOwn(note, readFileSync(copy)) && rmSync(copy))
+      tryOrNull(() => isOwn(note, readFileSync(copy)) && unlinkSync(copy))
     }
 }

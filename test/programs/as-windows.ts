@@ -42,7 +42,7 @@ function leadsTo(descriptor: string, path: string): boolean {
   }
 }
 
-const { renameSync, rmSync } = fs
+const { renameSync, unlinkSync } = fs
 const unlessOpen = (path: fs.PathLike): void => {
   if (OF_SQLITE.test(String(path)) && fs.existsSync(path) && isOpen(String(path))) refuse("EBUSY")
 }
@@ -56,9 +56,9 @@ Object.assign(fs, {
     for (const path of [from, to]) unlessOpen(path)
     renameSync(from, to)
   },
-  rmSync: (path: string, options?: fs.RmOptions) => {
+  unlinkSync: (path: string) => {
     unlessOpen(path)
-    rmSync(path, options)
+    unlinkSync(path)
   },
 })
 syncBuiltinESMExports()

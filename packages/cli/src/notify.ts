@@ -4,13 +4,14 @@
  */
 
 import { spawn } from "node:child_process"
-import { accessSync, constants, readFileSync, rmSync, statSync } from "node:fs"
+import { accessSync, constants, readFileSync, statSync } from "node:fs"
 import { basename, delimiter, join, resolve } from "node:path"
 
 import { describeStage } from "#api/describe"
 import type { ClusterStatus, Session } from "#api/types"
 import { tryOrNull } from "#base/errors"
 import { writeDurably } from "#files/change-file"
+import { removeFile } from "#files/remove"
 import { parseJson } from "#oauth/json"
 import { earlierClusters } from "#profile"
 import { describeFailure, cliUsageError } from "./failure.ts"
@@ -31,7 +32,7 @@ export function saveNotifyCommand(
 ): readonly string[] {
   const path = join(profile, "notify")
   if (program === "off" && args.length === 0) {
-    rmSync(path, { force: true })
+    removeFile(path)
     return []
   }
   const command = [findProgram(program), ...args]

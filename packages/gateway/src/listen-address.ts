@@ -4,12 +4,12 @@
  */
 
 import { type EventEmitter, once } from "node:events"
-import { rmSync } from "node:fs"
 import type { AddressInfo, Server } from "node:net"
 import { connect } from "node:net"
 import { createSecureContext } from "node:tls"
 
 import { tryOrNull, errorCodeOrNull, QuorateError, usageError } from "#base/errors"
+import { removeFile } from "#files/remove"
 import { isLoopback } from "#oauth/loopback"
 import { fileVersion } from "#files/file-version"
 import { readWithin } from "#files/read-within"
@@ -128,7 +128,7 @@ async function listenAtFile(server: Server, path: string): Promise<void> {
   if (await answers(path)) throw cannotListen(path, { code: "EADDRINUSE" })
   // A gateway that was killed leaves its socket file behind. The file belongs to this user, and no
   // process answers there.
-  rmSync(path, { force: true })
+  removeFile(path)
   const name = socketName(path)
   try {
     await listenAt(server, name.path)

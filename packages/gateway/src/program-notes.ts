@@ -3,13 +3,14 @@
  * secret. It outlives a client that was revoked, so that the program can still be listed.
  */
 
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync, unlinkSync } from "node:fs"
 import { join } from "node:path"
 
 import { tryOrNull } from "#base/errors"
 import { shownUrl, withUrlAdvice } from "#base/shown-url"
 import { shellWord } from "#base/typed"
 import { writeDurably } from "#files/change-file"
+import { removeFile } from "#files/remove"
 import { isJsonObject, parseJson } from "#oauth/json"
 import { cliPrefixForProfile, gatewayClientsFolder } from "./user-logins.ts"
 
@@ -61,7 +62,7 @@ export function writeNote(clients: string, client: string, note: ProgramNote): v
 }
 
 export function removeNote(clients: string, client: string): void {
-  for (const prefix of [UNASKED, NOTE]) rmSync(join(clients, prefix + client), { force: true })
+  for (const prefix of [UNASKED, NOTE]) removeFile(join(clients, prefix + client))
 }
 
 /** Returns the notes by the name of the program's client, which may have been revoked. */
@@ -93,7 +94,7 @@ export function awaitFirstRequest(clients: string, client: string): void {
 
 export function noteRequest(clients: string, client: string): void {
   // A read-only disk must not keep the program from its token.
-  if (hasNeverAsked(clients, client)) tryOrNull(() => rmSync(join(clients, UNASKED + client)))
+  if (hasNeverAsked(clients, client)) tryOrNull(() => unlinkSync(join(clients, UNASKED + client)))
 }
 
 export function hasNeverAsked(clients: string, client: string): boolean {

@@ -4,15 +4,16 @@
  * same way share it.
  */
 
-import { hash, randomBytes } from "node:crypto"
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { hash } from "node:crypto"
+import { mkdirSync, readdirSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 
 import { tryOrNull } from "#base/errors"
 import { shownUrl } from "#base/shown-url"
+import { removeFile, removeTree } from "#files/remove"
 import { isJsonObject, type JsonObject, parseJson } from "#oauth/json"
 import { fileVersion } from "#files/file-version"
-import { replaceFile } from "#files/name-draft"
+import { writeDurably } from "#files/change-file"
 import { defaultProfileDirectory } from "#profile"
 import type { RedirectChoice, RemoteName } from "./remote-name.ts"
 
@@ -134,11 +135,11 @@ export class LoginFolder {
   }
 
   removeFile(name: string): void {
-    rmSync(join(this.directory, name), { force: true })
+    removeFile(join(this.directory, name))
   }
 
   remove(): void {
-    rmSync(this.directory, { recursive: true, force: true })
+    removeTree(this.directory)
   }
 
   /** Returns null if the file is missing or damaged. */
@@ -154,9 +155,7 @@ export class LoginFolder {
    * with its link.
    */
   write(name: string, content: object): void {
-    const draft = join(this.directory, `${name}.${randomBytes(6).toString("hex")}.new`)
-    writeFileSync(draft, `${JSON.stringify(content)}\n`, { mode: 0o600 })
-    replaceFile(draft, join(this.directory, name))
+    writeDurably(join(this.directory, name), `${JSON.stringify(content)}\n`)
   }
 }
 

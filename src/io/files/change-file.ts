@@ -14,7 +14,7 @@ import {
   ftruncateSync,
   openSync,
   readFileSync,
-  rmSync,
+  renameSync,
   type Stats,
   statSync,
   writeFileSync,
@@ -22,7 +22,9 @@ import {
 } from "node:fs"
 
 import { errorCodeOrNull } from "../../core/base/errors.ts"
-import { fsyncParentDirectory, removeDraft, replaceFile, fsyncPath } from "./name-draft.ts"
+import { retryWhileInUse } from "./in-use.ts"
+import { fsyncParentDirectory, fsyncPath } from "./name-draft.ts"
+import { removeDraft, removeFile } from "./remove.ts"
 import { decodeFile, encodeFile, type TextEncoding } from "./text-encoding.ts"
 
 /**
@@ -81,12 +83,12 @@ export function draftOf(path: string): string {
  */
 function writeDraft(path: string, { gid, mode, uid }: Stats, text: Uint8Array): void {
   const draft = draftOf(path)
-  rmSync(draft, { force: true })
+  removeFile(draft)
   const isPosix = process.getuid !== undefined
   const hasList = isPosix && spawnSync("cp", ["-p", path, draft], { stdio: "ignore" }).status === 0
   if (hasList) chmodSync(draft, 0o600)
   // Remove what `cp` has left. If the disk is full, that is a part of the file.
-  else rmSync(draft, { force: true })
+  else removeFile(draft)
   writeFileSync(draft, text, { mode: 0o600, flag: hasList ? "w" : "wx" })
   fsyncPath(draft, "r+")
   if (isPosix && !hasList) chownSync(draft, uid, gid)
@@ -133,4 +135,18 @@ export function writeDurably(path: string, content: string | Uint8Array): void {
   }
   replaceFile(draft, path)
   fsyncParentDirectory(path)
+}
+
+/**
+ * Renames `draft` to `path` and replaces the file there. If that fails, the draft is removed.
+ * @throws the system's error.
+ */
+export function replaceFile(draft: string, path: string): void {
+  try {
+    // Try several times, because Windows doesn't replace a file that a reader has open.
+    retryWhileInUse(() => renameSync(draft, path))
+  } catch (error) {
+    removeDraft(draft)
+    throw error
+  }
 }

@@ -1,16 +1,11 @@
 /** Gives a finished file its final name, so that no reader ever sees half a file. */
 
-import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync, rmSync } from "node:fs"
+import { closeSync, existsSync, fsyncSync, linkSync, openSync, renameSync } from "node:fs"
 import { dirname } from "node:path"
 
 import { errorCodeOrNull } from "../../core/base/errors.ts"
+import { removeDraft } from "./remove.ts"
 
-/**
- * How often to try in total, and the pause in between. On Windows an antivirus program, an indexer
- * or a backup can keep a new file open for a moment.
- */
-const RETRY = { tries: 5, pauseMs: 20 }
-const IN_USE: ReadonlySet<unknown> = new Set(["EACCES", "EBUSY", "EPERM"])
 /**
  * The errors of file systems without hard links, such as exFAT and some folders of cloud drives.
  */
@@ -50,32 +45,6 @@ export function renameUnlessExists(draft: string, path: string): boolean {
 }
 
 /**
- * Removes the draft if there is one. A draft that can't be removed stays. It must not be emptied,
- * because after {@link renameUnlessExists} both names can belong to one file.
- */
-export function removeDraft(draft: string): void {
-  try {
-    retryWhileInUse(() => rmSync(draft, { force: true }))
-  } catch {
-    // Nothing depends on the removal, so the draft stays.
-  }
-}
-
-/**
- * Renames `draft` to `path` and replaces the file there. If that fails, the draft is removed.
- * @throws the system's error.
- */
-export function replaceFile(draft: string, path: string): void {
-  try {
-    // Try several times, because Windows doesn't replace a file that a reader has open.
-    retryWhileInUse(() => renameSync(draft, path))
-  } catch (error) {
-    removeDraft(draft)
-    throw error
-  }
-}
-
-/**
  * Writes a file, or the names in a folder, from the system's cache to the disk.
  *
  * @throws the system's error.
@@ -97,15 +66,4 @@ export function fsyncPath(path: string, flags = "r"): void {
  */
 export function fsyncParentDirectory(path: string): void {
   if (process.platform !== "win32") fsyncPath(dirname(path))
-}
-
-function retryWhileInUse(work: () => void): void {
-  for (let tries = 1; ; tries += 1) {
-    try {
-      return work()
-    } catch (error) {
-      if (tries === RETRY.tries || !IN_USE.has(errorCodeOrNull(error))) throw error
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY.pauseMs)
-    }
-  }
 }

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import { removeDraft } from "../files/name-draft.ts"
+import { removeDraft } from "../files/remove.ts"
 import { isLockFree, machineLock, waitUntilLockIsFree } from "./lock.ts"
 import type { ProfileDirectory } from "./profile.ts"
 

@@ -10,12 +10,8 @@ import type { StatementSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 
 import { sanitizeLine, isQuorateError, type QuorateError } from "../../core/base/errors.ts"
-import {
-  fsyncParentDirectory,
-  renameUnlessExists,
-  removeDraft,
-  fsyncPath,
-} from "../files/name-draft.ts"
+import { fsyncParentDirectory, renameUnlessExists, fsyncPath } from "../files/name-draft.ts"
+import { removeDraft } from "../files/remove.ts"
 import { DatabaseSync } from "../files/sqlite.ts"
 import {
   isBusy,

@@ -23,7 +23,7 @@ import type {
   SendResult,
   Watchdog,
 } from "../../core/ports/refresh-worker.ts"
-import { removeDraft } from "../../io/files/name-draft.ts"
+import { removeDraft } from "../../io/files/remove.ts"
 import type { Log } from "../../core/ports/log.ts"
 import { InlineRefreshWorker, type InlineRefreshWorkerOptions } from "./inline.ts"
 import {

@@ -1,16 +1,10 @@
-import fs, {
-  existsSync,
-  linkSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-} from "node:fs"
+import fs, { linkSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test } from "vitest"
 
-import { renameUnlessExists, removeDraft, replaceFile } from "../../../src/io/files/name-draft.ts"
+import { replaceFile } from "../../../src/io/files/change-file.ts"
+import { renameUnlessExists } from "../../../src/io/files/name-draft.ts"
 import { replaceIn } from "../machine/imitated.ts"
 import { testDirectory } from "../storage/directory.ts"
 
@@ -68,21 +62,4 @@ test("a file is replaced as soon as a reader lets go of it, and a draft that can
   replaceIn(fs, { renameSync: refusing("ENOSPC") })
   expect(() => replaceFile(draft, path)).toThrow("ENOSPC")
   expect(readdirSync(directory)).toEqual(["file"])
-})
-
-test("a draft that another program holds for a moment is removed when it lets go, and left where it does not", () => {
-  let held = 2
-  replaceIn(fs, {
-    rmSync: () => {
-      if (held === 0) return
-      held -= 1
-      refusing("EBUSY")()
-    },
-  })
-  removeDraft("a")
-  expect(held).toBe(0)
-
-  held = Infinity
-  expect(() => removeDraft("a")).not.toThrow()
-  expect(existsSync("a")).toBe(false)
 })

@@ -15,12 +15,12 @@ import {
   mkdtempSync,
   readdirSync,
   realpathSync,
-  rmSync,
   statSync,
 } from "node:fs"
 import { basename, join, relative, sep } from "node:path"
 
 import { tryOrNull } from "#base/errors"
+import { removeFile, removeTree } from "#files/remove"
 
 /** The folder of one version, as nvm, nvm-windows, nodenv, asdf, mise, Volta and fnm name it. */
 const MANAGED_VERSION =
@@ -63,7 +63,7 @@ export function removeUnusedCopies(command: readonly string[], folder: string): 
   const isUsed = (path: string): boolean => command.some((word) => word.startsWith(path + sep))
   const copies = tryOrNull(() => readdirSync(folder))?.map((name) => join(folder, name)) ?? []
   for (const path of [...copies, folder]) {
-    if (!isUsed(path)) tryOrNull(() => rmSync(path, { recursive: true, force: true }))
+    if (!isUsed(path)) tryOrNull(() => removeTree(path))
   }
 }
 
@@ -72,7 +72,7 @@ function copyNode(node: string, folder: string): string {
   const copy = join(folder, basename(node))
   if (runs(copy)) return copy
   mkdirSync(folder, { recursive: true })
-  rmSync(copy, { force: true })
+  removeFile(copy)
   // A hard link takes no space. But any user who may write to the original could change it, and
   // on Windows (where there is no user ID) it would lock the original while the service runs.
   const { mode, uid } = statSync(node)

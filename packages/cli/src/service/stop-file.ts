@@ -7,7 +7,7 @@
 import { existsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-import { removeDraft } from "#files/name-draft"
+import { removeDraft } from "#files/remove"
 import { machineLock, waitUntilLockIsFree } from "#system/lock"
 import { watchOrPoll } from "./watch-or-poll.ts"
 

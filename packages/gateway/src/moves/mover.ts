@@ -42,7 +42,7 @@ import {
 import type { JsonObject } from "#oauth/json"
 import { changeFile, draftOf, isTorn } from "#files/change-file"
 import { encodeFile, type TextEncoding } from "#files/text-encoding"
-import { removeDraft } from "#files/name-draft"
+import { removeDraft } from "#files/remove"
 import { machineLock } from "#system/lock"
 import { MOVING_LOGIN_FILE } from "#profile"
 import { dropRefusedLogin, exportLogin, type ExportTarget, importLogin } from "#plugin/handover"

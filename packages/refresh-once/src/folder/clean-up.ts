@@ -1,6 +1,6 @@
 /** Removes responses and records that are no longer needed. It touches no other file. */
 
-import { ftruncateSync, lstatSync, readdirSync, rmSync, truncateSync } from "node:fs"
+import { ftruncateSync, lstatSync, readdirSync, truncateSync, unlinkSync } from "node:fs"
 import { dirname, join } from "node:path"
 
 import { tryOrNull } from "../../../../src/core/base/errors.ts"
@@ -36,14 +36,14 @@ export async function cleanUp(folder: string, now: number): Promise<void> {
     const name = names[(first + count) % names.length]!
     const path = join(folder, name)
     tryOrNull(() => {
-      if (SOCKET_NAME.test(name) && now - lstatSync(path).mtimeMs > RECORD_MS) rmSync(path)
+      if (SOCKET_NAME.test(name) && now - lstatSync(path).mtimeMs > RECORD_MS) unlinkSync(path)
       const step = RECORD_NAME.test(name) ? stepFor(path, now) : null
       const text = step === null ? "" : readFileText({ path })
       const state = parseTokenState(text)
       if (state === null) return
       // Nobody sends a spent token, so its record needs no lock.
       if (state.spent !== true) inUse.push(path)
-      else if (step === "remove") rmSync(path)
+      else if (step === "remove") unlinkSync(path)
       else truncateSync(path, text.indexOf("\n") + 1)
     })
   }
@@ -73,7 +73,7 @@ async function changeLocked(path: string, decide: (text: string) => Step): Promi
   // Windows removes no file that is locked, by this process or by another.
   const isWindows = process.platform === "win32"
   if (isWindows) lock.release()
-  if (step === "remove") tryOrNull(() => rmSync(path))
+  if (step === "remove") tryOrNull(() => unlinkSync(path))
   if (!isWindows) lock.release()
 }
 

@@ -8,7 +8,7 @@
  */
 
 import { randomBytes } from "node:crypto"
-import { closeSync, openSync, readdirSync, renameSync, rmSync } from "node:fs"
+import { closeSync, openSync, readdirSync, renameSync, unlinkSync } from "node:fs"
 import { connect, createServer } from "node:net"
 import { basename, dirname, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
@@ -59,7 +59,7 @@ export async function lockBySocket(path: string, signal: AbortSignal): Promise<S
 async function announce(folder: string, name: string): Promise<SocketLock> {
   const server = createServer((socket) => socket.destroy()).unref()
   const release = (): void => {
-    tryOrNull(() => rmSync(join(folder, name)))
+    tryOrNull(() => unlinkSync(join(folder, name)))
     server.close()
   }
   // A socket that is not listening yet would be taken for a dead one, so it gets its name later.
@@ -96,7 +96,7 @@ function isListening(folder: string, name: string): Promise<boolean> {
         })
         socket.on("error", (error) => {
           const code = errorCodeOrNull(error)
-          if (code === "ECONNREFUSED") tryOrNull(() => rmSync(join(folder, name)))
+          if (code === "ECONNREFUSED") tryOrNull(() => unlinkSync(join(folder, name)))
           if (code === "ECONNREFUSED" || code === "ENOENT") resolve(false)
           // The sender accepts no connections, so its queue may be full.
           else if (code === "EAGAIN" || code === "ECONNRESET") resolve(true)

@@ -3,7 +3,7 @@
  * outlives the application, so neither `kill -9` nor Ctrl-C loses a response that is on its way.
  */
 
-import { closeSync, fsyncSync, rmSync, writeSync } from "node:fs"
+import { closeSync, fsyncSync, unlinkSync, writeSync } from "node:fs"
 import net from "node:net"
 
 import { exchange } from "../shared/exchange.ts"
@@ -53,6 +53,6 @@ function admitOtherHosts({ descriptor, hostLock }: OpenJournal): void {
     writeSync(1, " ")
   } catch {
     fsyncSync(descriptor)
-    rmSync(hostLock)
+    unlinkSync(hostLock)
   }
 }

@@ -8,10 +8,11 @@
  */
 
 import { randomBytes } from "node:crypto"
-import { closeSync, fstatSync, fsyncSync, openSync, rmSync, statSync, writeSync } from "node:fs"
+import { closeSync, fstatSync, fsyncSync, openSync, statSync, unlinkSync, writeSync } from "node:fs"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { errorCodeOrNull, tryOrNull } from "../../../../src/core/base/errors.ts"
+import { removeFile } from "../../../../src/io/files/remove.ts"
 import { hostName } from "../../../../src/io/machine/system-names.ts"
 import { readFileText, sha256 } from "../folder/record.ts"
 import { RESPONSE_WAIT_MAX_MS } from "../shared/exchange.ts"
@@ -53,7 +54,7 @@ export class HostLock {
   async take(): Promise<(() => void) | null> {
     const state = this.#state()
     if (state === "held") return null
-    if (state !== "free") rmSync(this.path, { force: true })
+    if (state !== "free") removeFile(this.path)
     const release = this.#create()
     if (release === null || state !== "abandoned") return release
     await pause(TAKEOVER_MS)
@@ -77,7 +78,7 @@ export class HostLock {
     const descriptor = openSync(probe, "wx", 0o600)
     const { mtimeMs } = fstatSync(descriptor)
     closeSync(descriptor)
-    rmSync(probe)
+    unlinkSync(probe)
     return mtimeMs - Date.now()
   }
 
@@ -98,14 +99,14 @@ export class HostLock {
       write()
     } catch (error) {
       closeSync(descriptor)
-      rmSync(this.path)
+      unlinkSync(this.path)
       throw error
     }
     const heartbeat = setInterval(() => tryOrNull(write), HEARTBEAT_MS).unref()
     return () => {
       clearInterval(heartbeat)
       tryOrNull(() => closeSync(descriptor))
-      if (readFileText(this) === this.#text) tryOrNull(() => rmSync(this.path))
+      if (readFileText(this) === this.#text) tryOrNull(() => unlinkSync(this.path))
     }
   }
 }

@@ -10,7 +10,6 @@ import {
   lstatSync,
   mkdtempSync,
   openSync,
-  rmSync,
   symlinkSync,
 } from "node:fs"
 import type { Server } from "node:net"
@@ -19,6 +18,7 @@ import { basename, dirname, join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 
 import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
+import { removeTree } from "../../files/remove.ts"
 import { isWindows } from "../windows/access.ts"
 
 /**
@@ -89,7 +89,7 @@ function linkedName(path: string): SocketName {
   symlinkSync(dirname(path), link)
   return {
     path: join(link, basename(path)),
-    release: () => rmSync(place, { recursive: true, force: true }),
+    release: () => removeTree(place),
   }
 }
 

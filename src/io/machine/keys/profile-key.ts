@@ -7,7 +7,7 @@
  */
 
 import { randomBytes } from "node:crypto"
-import { existsSync, readFileSync, rmSync } from "node:fs"
+import { existsSync, readFileSync, unlinkSync } from "node:fs"
 
 import {
   isQuorateError,
@@ -178,7 +178,7 @@ export async function replaceHeldKey(
   const kept = await storeInHolder(key, holder, options)
   if (kept === null) return null
   discard()
-  rmSync(directory.keychainFile)
+  unlinkSync(directory.keychainFile)
   writeEntry(directory, kept)
   return key
 }

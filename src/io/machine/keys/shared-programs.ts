@@ -10,7 +10,7 @@
  * that no digest has.
  */
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, readFileSync, unlinkSync } from "node:fs"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 
@@ -132,7 +132,7 @@ function removeRevokedPrograms(clients: string, revoked: readonly string[]): voi
     // On a full disk the client must still be removed.
     for (const id of ids)
       tryOrLog("cannot revoke a placeholder", () => revokePlaceholder(clients, id, true))
-    tryOrLog("cannot remove a revoked program", () => rmSync(path))
+    tryOrLog("cannot remove a revoked program", () => unlinkSync(path))
   }
 }
 

@@ -5,10 +5,11 @@
  */
 
 import { randomBytes } from "node:crypto"
-import { readFileSync, rmSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
+import { removeFile } from "../../files/remove.ts"
 import { runTool } from "../system-tool.ts"
 import { tryOrLog } from "../log.ts"
 
@@ -49,7 +50,7 @@ export function otherReaders(folder: string): readonly string[] | null {
   } catch {
     return null
   } finally {
-    rmSync(file, { force: true })
+    removeFile(file)
   }
 }
 

@@ -14,11 +14,12 @@
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
-import { readFileSync, rmSync, writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { errorCodeOrNull, isQuorateError, QuorateError } from "../../../core/base/errors.ts"
 import { renameUnlessExists } from "../../files/name-draft.ts"
+import { removeFile } from "../../files/remove.ts"
 
 const SECRET_BYTES = 32
 
@@ -40,7 +41,7 @@ export function readOrCreatePipePath(directory: string): string {
 export function renamePipe(directory: string): string {
   const file = join(directory, "pipe")
   try {
-    rmSync(file, { force: true })
+    removeFile(file)
   } catch (error) {
     throw pipeFileUnusable(file, error)
   }
@@ -86,7 +87,7 @@ function readOrMake(directory: string, name: string, make: () => string): string
     const made = readPipeFile(file)
     if (made !== null) return made
     // A power failure has emptied the file, so make it again.
-    rmSync(file, { force: true })
+    removeFile(file)
     return readOrMake(directory, name, make)
   } catch (error) {
     throw isQuorateError(error) ? error : pipeFileUnusable(file, error)

@@ -9,7 +9,7 @@
  * All of them are encrypted with the key of the parent profile. Older releases ignore them.
  */
 
-import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs"
+import { existsSync, mkdirSync, readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 
 import { tryOrNull } from "../../../core/base/errors.ts"
@@ -17,6 +17,7 @@ import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { GrantFinding } from "../../../core/oauth/grant-finding.ts"
 import type { BlobReader, BlobStore } from "../../../core/ports/storage.ts"
 import { writeDurably } from "../../../io/files/change-file.ts"
+import { removeFile, removeTree } from "../../../io/files/remove.ts"
 import type { Binding, Selection } from "./types.ts"
 
 export const BINDING_FILE = "standby.binding"
@@ -41,8 +42,7 @@ export function parentProfile(path: string): string | null {
 
 /** The binding goes first, because no standby login is used without it. */
 export function deleteStandbyFiles(profile: string): void {
-  for (const name of [BINDING_FILE, STANDBY_FOLDER])
-    rmSync(join(profile, name), { recursive: true, force: true })
+  for (const name of [BINDING_FILE, STANDBY_FOLDER]) removeTree(join(profile, name))
 }
 
 export function hasStandbyFiles(profile: string): boolean {
@@ -57,8 +57,7 @@ export function hasOldStandby(storage: BlobReader): boolean {
 /** Call this with the profile's lock, before a member runs. */
 export function deleteOldStandby(profile: string, storage: BlobStore): void {
   if (!hasOldStandby(storage)) return
-  for (const name of [BINDING_FILE, SELECTION_FILE, FINDING_FILE])
-    rmSync(join(profile, name), { force: true })
+  for (const name of [BINDING_FILE, SELECTION_FILE, FINDING_FILE]) removeFile(join(profile, name))
   // Windows deletes no file that another process has open. Without a binding it is never used.
   tryOrNull(() => deleteStandbyFiles(profile))
   storage.writeBlob("old-standby", new Uint8Array())

@@ -7,7 +7,7 @@
 import { spawn } from "node:child_process"
 import { createHash } from "node:crypto"
 import { once } from "node:events"
-import { createReadStream, mkdtempSync, rmSync } from "node:fs"
+import { createReadStream, mkdtempSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { basename, dirname, join } from "node:path"
 import { Readable } from "node:stream"
@@ -16,6 +16,7 @@ import { pipeline } from "node:stream/promises"
 
 import { errorCodeOrNull } from "#base/errors"
 import { withUrlAdvice } from "#base/shown-url"
+import { removeTree } from "#files/remove"
 import { remoteLogins } from "#mcp/folders"
 import { isQuorateExecutable } from "#system/child-program"
 import { defaultProfileDirectory, loginsDirectory } from "#profile"
@@ -152,7 +153,7 @@ export class SshHost {
 
   async close(): Promise<void> {
     await this.disconnect()
-    rmSync(this.#directory, { recursive: true, force: true })
+    removeTree(this.#directory)
   }
 
   #quorate(): string {
