@@ -45,3 +45,19 @@ test("a file that can't be examined when its folder changes doesn't end the appl
 
   await vi.waitFor(() => expect(changed).toHaveBeenCalled())
 })
+
+test("the watch ends when Windows reports that the folder itself is deleted", () => {
+  const folder = testDirectory()
+  const watcher = { close: vi.fn<() => void>(), on() {} }
+  let report = (_event: string, _name: string): void => {}
+  replaceIn(fs, {
+    watch: (...args: [string, object, typeof report]) => ((report = args[2]), watcher),
+  })
+  watchFollowedFile(join(folder, "token"), () => {})
+
+  report("rename", "other")
+  expect(watcher.close).not.toHaveBeenCalled()
+  report("rename", folder)
+
+  expect(watcher.close).toHaveBeenCalled()
+})

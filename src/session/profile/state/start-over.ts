@@ -3,7 +3,6 @@
  * transaction does that, so a crash leaves the old profile or the new one.
  */
 
-import { rmSync } from "node:fs"
 import { join } from "node:path"
 
 import { equalBytes } from "../../../core/base/bytes.ts"
@@ -12,6 +11,7 @@ import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { ProfileChange } from "../../../core/ports/profile-change.ts"
 import type { Storage } from "../../../core/ports/storage.ts"
 import { writeDurably } from "../../../io/files/change-file.ts"
+import { emptyFolder, removeFile } from "../../../io/files/remove.ts"
 import { TICKETS_FOLDER } from "../../../io/machine/open-tickets.ts"
 import {
   ASKED_FILE,
@@ -68,10 +68,10 @@ export function startOver(
   // The store comes after these, so that a crash leaves nothing old in a new cluster.
   if (wasUsed(directory))
     writeDurably(join(directory.path, CLUSTERS_FILE), String(earlierClusters(directory.path) + 1))
-  rmSync(join(directory.path, ASKED_FILE), { force: true })
+  removeFile(join(directory.path, ASKED_FILE))
   if (step === "found")
     for (const folder of [directory.gatewayClients, join(directory.path, TICKETS_FOLDER)])
-      rmSync(folder, { recursive: true, force: true })
+      emptyFolder(folder)
   const content = new Map(blobs.map(({ bytes, name }) => [name, bytes]))
   // The standby login is given up in this transaction too, although it has files of its own.
   if (hasStandbyFiles(directory.path)) content.set("old-standby", Uint8Array.of(1))

@@ -45,6 +45,8 @@ test("the same session gets a login of its own, and nothing carries over", async
   expect(await invitation.completed()).toEqual({ type: "withdrawn" })
   const leftovers = [secret, join(options.profile, "standby.binding")]
   expect(leftovers.filter((path) => existsSync(path))).toEqual([])
+  // The background member watches this folder, and Windows reports its deletion endlessly.
+  expect(existsSync(join(options.profile, "gateway"))).toBe(true)
   expect(await desk.getToken({ mode: "force" })).toMatchObject({ epoch: 2 })
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
 })
