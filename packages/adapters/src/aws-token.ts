@@ -6,8 +6,10 @@
 
 import { type Endpoint, endpointOf } from "#http/endpoint-pauses"
 import { RejectedTokens } from "#http/rejected-tokens"
-import type { Session } from "#api/types"
+import { isSameAccount } from "#http/same-account"
+import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"
+import { RecentTokens } from "./recent-tokens.ts"
 
 /**
  * A client asks again if a token expires within five minutes. With this short life it asks before
@@ -48,7 +50,7 @@ export interface TokenProvider {
   (): Promise<TokenIdentity>
   /**
    * Called by `client.middlewareStack.use(provider)`. An operation that is rejected with 401 is
-   * then retried once with a new token.
+   * then retried once with a new token of the same account.
    */
   applyToStack<Input extends object, Output extends object>(stack: Stack<Input, Output>): void
 }
@@ -60,8 +62,11 @@ export function tokenProvider(session: Pick<Session, "getToken">): TokenProvider
    * `provide`, so it can't tell them apart.
    */
   const requests = new WeakMap<object, SentRequest | undefined>()
+  const given = new RecentTokens<Token>()
   const provide = async (): Promise<TokenIdentity> => {
-    const { accessToken, expiresAt } = plainToken(await session.getToken())
+    const token = plainToken(await session.getToken())
+    const { accessToken, expiresAt } = token
+    given.add(token)
     return {
       token: accessToken,
       expiration: new Date(Math.min(expiresAt, Date.now() + ASK_AGAIN_MS)),
@@ -74,7 +79,7 @@ export function tokenProvider(session: Pick<Session, "getToken">): TokenProvider
           const report = (status: number | undefined): void => {
             const sent = requests.get(operation)
             if (sent !== undefined && status !== undefined)
-              rejected.responded(sent.endpoint, sent.token, status)
+              rejected.responded(sent.endpoint, sent.token.accessToken, status)
           }
           const send = (): Promise<Output> =>
             next(input).then(
@@ -86,7 +91,8 @@ export function tokenProvider(session: Pick<Session, "getToken">): TokenProvider
           } catch (error) {
             const refused = requests.get(operation)
             if (statusOf(error) !== 401 || refused === undefined) throw error
-            await rejected.replace(refused.token, {}, refused.endpoint)
+            const token = await rejected.replace(refused.token.accessToken, {}, refused.endpoint)
+            if (!isSameAccount(refused.token, token)) throw error
             return send()
           }
         },
@@ -94,7 +100,7 @@ export function tokenProvider(session: Pick<Session, "getToken">): TokenProvider
       )
       stack.add(
         (next, operation) => (sent) => {
-          requests.set(operation, describeRequest(sent.request as HttpRequest))
+          requests.set(operation, describeRequest(sent.request as HttpRequest, given))
           return next(sent)
         },
         { step: "deserialize", name: "quorateSentToken" },
@@ -114,16 +120,19 @@ interface HttpRequest {
 }
 
 interface SentRequest {
-  readonly token: string
+  readonly token: Token
   readonly endpoint: Endpoint
 }
 
-/** Returns undefined if the request has no bearer token. */
-function describeRequest(request: HttpRequest): SentRequest | undefined {
+/** Returns undefined if the request has none of the given tokens. */
+function describeRequest(
+  request: HttpRequest,
+  given: RecentTokens<Token>,
+): SentRequest | undefined {
   const { headers = {}, hostname, method, path, port = "", protocol } = request
-  const [, value = ""] =
+  const [, value] =
     Object.entries(headers).find(([name]) => name.toLowerCase() === "authorization") ?? []
-  const token = /^Bearer (.+)$/i.exec(value)?.[1]
+  const token = given.sentIn(value)
   if (token === undefined) return undefined
   return { token, endpoint: endpointOf(method, `${protocol}//${hostname}:${port}${path}`) }
 }

@@ -4,7 +4,8 @@
  * this file always contains the session's newest token.
  */
 
-import type { Session } from "#api/types"
+import { isSameAccount, otherAccountError } from "#http/same-account"
+import type { Session, Token } from "#api/types"
 import { GivenTokens } from "./given-tokens.ts"
 import { plainToken } from "./plain-token.ts"
 
@@ -13,6 +14,11 @@ import { plainToken } from "./plain-token.ts"
  * in which a paired device may have to ask whether the account has changed.
  */
 const KEPT_MS = 5_000
+/**
+ * For this long after a change of the account, in ms, no request is repeated. The client doesn't
+ * tell which token object a rejected request has used, so it may have had the earlier account.
+ */
+const IN_FLIGHT_MS = 60_000
 
 /** The part of the Azure SDK's `GetTokenOptions` that this adapter uses. */
 export interface CredentialOptions {
@@ -47,13 +53,20 @@ export interface TokenCredential {
 export function tokenCredential(
   session: Pick<Session, "getToken"> & Partial<Pick<Session, "peekToken">>,
 ): TokenCredential {
-  const newest = (): string | undefined => {
+  const newest = (): Token | undefined => {
     try {
-      return session.peekToken?.().accessToken
+      return session.peekToken?.()
     } catch {
       // No token is valid. The client waits for the next one by itself.
       return undefined
     }
+  }
+  let last: Token | undefined
+  let changedAtMs = -Infinity
+  const handOut = (token: Token): string => {
+    if (last !== undefined && !isSameAccount(last, token)) changedAtMs = performance.now()
+    last = token
+    return token.accessToken
   }
   const given = new GivenTokens((options) => session.getToken(options))
   return {
@@ -61,11 +74,13 @@ export function tokenCredential(
       const wait = abortSignal === undefined ? {} : { signal: signalOf(abortSignal) }
       const isRefused = claims !== undefined && claims !== ""
       const token = await (isRefused ? given.replace(wait) : given.token(wait))
-      const { accessToken, expiresAt } = plainToken(token)
+      const { expiresAt } = plainToken(token)
+      handOut(token)
+      if (isRefused && performance.now() - changedAtMs < IN_FLIGHT_MS) throw otherAccountError()
       const givenAt = Date.now()
       return {
         get token() {
-          return newest() ?? accessToken
+          return handOut(newest() ?? token)
         },
         get expiresOnTimestamp() {
           return Math.abs(Date.now() - givenAt) < KEPT_MS ? expiresAt : 0

@@ -7,6 +7,7 @@
 import { AsyncLocalStorage } from "node:async_hooks"
 
 import { RejectedTokens, type TokenOptions } from "#http/rejected-tokens"
+import { ofAccount } from "#http/same-account"
 
 type Wait = Pick<TokenOptions, "signal">
 
@@ -17,8 +18,8 @@ export class GivenTokens<T extends { readonly accessToken: string }> {
    * The request that the current asynchronous function sends. The library asks for a token and
    * reports its rejection within the same function.
    */
-  readonly #requests = new AsyncLocalStorage<{ token: string | null }>()
-  #last: string | null = null
+  readonly #requests = new AsyncLocalStorage<{ token: T | null }>()
+  #last: T | null = null
 
   /** Wraps a function that gets tokens. */
   constructor(getToken: (options: TokenOptions) => Promise<T>) {
@@ -31,18 +32,26 @@ export class GivenTokens<T extends { readonly accessToken: string }> {
    * recorded in the caller's own context.
    */
   token(wait: Wait = {}): Promise<T> {
-    const request: { token: string | null } = { token: null }
+    const request: { token: T | null } = { token: null }
     this.#requests.enterWith(request)
     return this.#getToken(wait).then((token) => {
-      request.token = token.accessToken
-      this.#last = token.accessToken
+      request.token = token
+      this.#last = token
       return token
     })
   }
 
-  /** Returns the token with which to retry a rejected request. */
+  /**
+   * Returns the token with which to retry a rejected request.
+   *
+   * @throws QuorateError `DECLINED` if it may belong to another account. Only an error keeps these
+   *   libraries from repeating the request.
+   */
   replace(wait: Wait = {}): Promise<T> {
     const refused = this.#requests.getStore()?.token ?? this.#last
-    return refused === null ? this.token(wait) : this.#rejected.replace(refused, wait)
+    if (refused === null) return this.token(wait)
+    return this.#rejected
+      .replace(refused.accessToken, wait)
+      .then((next) => ofAccount(refused, next))
   }
 }

@@ -6,7 +6,6 @@
 
 import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.js"
 
-import type { TokenToSend } from "#http/authorization"
 import { endpointOf } from "#http/endpoint-pauses"
 import { attemptOf } from "#http/fetch"
 import { RejectedTokens } from "#http/rejected-tokens"
@@ -15,6 +14,7 @@ import { readTokens } from "#oauth/answers/tokens"
 import type { TokenResponse } from "#oauth/types"
 import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"
+import { RecentTokens } from "./recent-tokens.ts"
 
 type OAuthTokens = NonNullable<Awaited<ReturnType<OAuthClientProvider["tokens"]>>>
 
@@ -37,17 +37,11 @@ export interface TransportAuth {
 }
 
 /**
- * How many tokens are remembered. The SDK asks for the token before each request, so a rejected
- * token is always a recent one.
- */
-const GIVEN_MAX = 8
-
-/**
  * Returns the options for `new StreamableHTTPClientTransport(url, options)`. The transport needs
  * both of them.
  */
 export function transportAuth(session: LoginSession, provider: OAuthClientProvider): TransportAuth {
-  let given: readonly TokenToSend[] = []
+  const given = new RecentTokens<Token>()
   /**
    * The resource that the SDK named when it last asked for tokens. Each refresh has to name it too.
    * Otherwise the next token may be useless.
@@ -58,7 +52,7 @@ export function transportAuth(session: LoginSession, provider: OAuthClientProvid
       const token = await session.getToken().catch(unlessLogin)
       if (token === undefined) return undefined
       const { accessToken, expiresAt, scope, tokenType } = plainToken(token)
-      given = [token, ...given.filter((one) => one.accessToken !== accessToken)].slice(0, GIVEN_MAX)
+      given.add(token)
       return {
         access_token: accessToken,
         token_type: tokenType,
@@ -82,14 +76,10 @@ export function transportAuth(session: LoginSession, provider: OAuthClientProvid
   }
   return {
     authProvider: overlaid(provider, ours),
-    fetch: fetchAgain(
-      session,
-      (sent) => given.find(({ accessToken }) => accessToken === sent),
-      ({ body }) => {
-        const form = body instanceof URLSearchParams ? body : new URLSearchParams(textOf(body))
-        if (form.get("grant_type") === "authorization_code") resource = form.getAll("resource")
-      },
-    ),
+    fetch: fetchAgain(session, given, ({ body }) => {
+      const form = body instanceof URLSearchParams ? body : new URLSearchParams(textOf(body))
+      if (form.get("grant_type") === "authorization_code") resource = form.getAll("resource")
+    }),
   }
 }
 
@@ -116,7 +106,7 @@ function unlessLogin(error: unknown): undefined {
  */
 function fetchAgain(
   session: Pick<Session, "getToken">,
-  ownToken: (sent: string | undefined) => TokenToSend | undefined,
+  given: RecentTokens<Token>,
   seen: (request: RequestInit) => void,
 ): typeof fetch {
   const rejected = new RejectedTokens(session)
@@ -124,8 +114,7 @@ function fetchAgain(
     seen(init ?? {})
     const response = await fetch(input, init)
     const headers = new Headers(init?.headers)
-    const sent = /^Bearer (.+)$/i.exec(headers.get("authorization") ?? "")?.[1]
-    const token = ownToken(sent)
+    const token = given.sentIn(headers.get("authorization"))
     if (token === undefined) return response
     return rejected.resend(token, attemptOf(response), {
       endpoint: endpointOf(init?.method, input instanceof Request ? input.url : input),
