@@ -86,7 +86,14 @@ export interface QuorateErrorOptions extends ErrorOptions {
   readonly problem?: string | undefined
   /** See {@link QuorateError.isOnlyDevice}. */
   readonly isOnlyDevice?: boolean | undefined
+  /** See {@link QuorateError.login}. */
+  readonly login?: string | undefined
+  /** See {@link QuorateError.ticketStorage}. */
+  readonly ticketStorage?: string | undefined
 }
+
+/** The facts that are texts, and that an error may lack. */
+const TEXT_FACTS = ["statusCause", "problem", "login", "ticketStorage"] as const
 
 /**
  * The class of all errors that this package throws to applications. Messages may mention members,
@@ -113,6 +120,10 @@ export class QuorateError extends Error {
   declare readonly problem?: string
   /** True if `problem` is the storage's, and no other device is left to continue without it. */
   declare readonly isOnlyDevice?: true
+  /** For `describeError`: names the login that a button of this error would give up. */
+  declare readonly login?: string
+  /** The URL in the ticket, if a join has failed without a storage. Use it only if the user agrees. */
+  declare readonly ticketStorage?: string
   /** The API's 401 response, if `session.fetch` could not get a new token after it. */
   declare readonly response?: FetchResponse
 
@@ -127,12 +138,11 @@ export class QuorateError extends Error {
     this.code = code
     this.kind = kind
     this.hint = options.hint
-    if (options.statusCause !== undefined) this.statusCause = options.statusCause
-    if (options.problem !== undefined) this.problem = options.problem
+    for (const fact of TEXT_FACTS)
+      if (options[fact] !== undefined) Object.assign(this, { [fact]: options[fact] })
     if (options.isOnlyDevice === true) this.isOnlyDevice = true
     Object.defineProperty(this, BRAND, { value: true })
-    const { isOnlyDevice, problem, statusCause } = this
-    this.stack += FACTS_PREFIX + JSON.stringify({ code, kind, statusCause, problem, isOnlyDevice })
+    this.stack += FACTS_PREFIX + JSON.stringify(factsOf(this))
   }
 }
 
@@ -142,9 +152,17 @@ export function withErrorMessage(
   message: string,
   hint?: string,
 ): QuorateError {
-  const { code, isOnlyDevice, kind, problem, statusCause } = error
-  const options = { cause: error, hint, isOnlyDevice, problem, statusCause }
-  return new QuorateError(code, kind, message, options)
+  return changedError(error, { hint }, message)
+}
+
+/** Returns the same error with other facts, or another hint. */
+export function changedError(
+  error: QuorateError,
+  changes: QuorateErrorOptions,
+  message: string = error.message,
+): QuorateError {
+  const options = { ...factsOf(error), cause: error, hint: error.hint, ...changes }
+  return new QuorateError(error.code, error.kind, message, options)
 }
 
 type MakeError = (code: ErrorCode, message: string, hint?: string) => QuorateError
@@ -177,6 +195,8 @@ export interface ErrorFacts {
   readonly statusCause?: string | undefined
   readonly problem?: string | undefined
   readonly isOnlyDevice?: boolean | undefined
+  readonly login?: string | undefined
+  readonly ticketStorage?: string | undefined
 }
 
 /** Returns null for an error that isn't this package's, or a copy of one. */
@@ -184,12 +204,14 @@ export function factsOf(error: unknown): ErrorFacts | null {
   const { name, stack } = Object(error) as Record<string, unknown>
   const isOwn = name === "QuorateError" || name === "PendingRefreshError"
   const fields = Object(isOwn ? error : lastLineOf(stack)) as Record<string, unknown>
-  const [code, kind, statusCause, problem] = ["code", "kind", "statusCause", "problem"].map(
-    (field) => (typeof fields[field] === "string" ? fields[field] : undefined),
-  )
+  const [code, kind, statusCause, problem, login, ticketStorage] = [
+    "code",
+    "kind",
+    ...TEXT_FACTS,
+  ].map((field) => (typeof fields[field] === "string" ? fields[field] : undefined))
   if (code === undefined || kind === undefined) return null
   const isOnlyDevice = fields["isOnlyDevice"] === true || undefined
-  return { code, kind, statusCause, problem, isOnlyDevice }
+  return { code, kind, statusCause, problem, isOnlyDevice, login, ticketStorage }
 }
 
 function lastLineOf(stack: unknown): unknown {

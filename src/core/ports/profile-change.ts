@@ -19,6 +19,8 @@ export interface ProfileChange {
   readonly step: "prepare" | "join" | "found"
   /** True if the user has agreed to lose the login of an only device. */
   readonly discardsLogin: boolean
+  /** Names that login, so that one which is made during the join is kept. See `login-name.ts`. */
+  readonly login?: string | undefined
   /** True if the storage has shut the device out. It then counts as an only device. */
   readonly isCutOff?: boolean | undefined
   /** The store's whole content afterwards. Empty for `prepare`. */

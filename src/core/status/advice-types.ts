@@ -1,6 +1,6 @@
 /** What `advise` reads and returns. */
 
-import type { Capability, MemberId } from "../refresh/types.ts"
+import type { Capability, Epoch, MemberId } from "../refresh/types.ts"
 import type { Stage } from "./stage.ts"
 import type { Reason } from "./texts.ts"
 
@@ -65,6 +65,7 @@ export interface AdviceMember extends StageMember {
 /** Any `ClusterStatus` fits, and documents these fields. A browser tab has only a `StageStatus`. */
 export interface AdviceStatus extends StageStatus {
   readonly members: readonly AdviceMember[]
+  readonly epoch?: Epoch | undefined
   readonly quorum?: boolean | undefined
   readonly leader?: MemberId | null | undefined
   readonly holder?: MemberId | null | undefined

@@ -4,16 +4,18 @@
  */
 
 import { QuorateError } from "../base/errors.ts"
-import { offeredActions, type StageAction } from "./actions.ts"
+import { givesLoginUp, offeredActions, type StageAction } from "./actions.ts"
 import type { AdviceStatus } from "./advice-types.ts"
 import { advise, afterWaiting } from "./advice.ts"
 import { actionsOfPrecaution, describeAction, describeRemoval } from "./describe-actions.ts"
 import { otherDevices } from "./devices.ts"
+import { isStillThatLogin, loginNameOf } from "./login-name.ts"
 import { stageTexts } from "./texts.ts"
 
 /** @throws QuorateError `DECLINED` (refused) with the problem `not_offered` or `risk_changed`. */
 export function throwUnlessStillOffered(pressed: StageAction, status: AdviceStatus): void {
-  const { members = [], risks: confirmed = [], type } = pressed
+  const { login = "", members = [], risks: confirmed = [], type } = pressed
+  if (givesLoginUp(pressed) && !isStillThatLogin(login, loginNameOf(status))) throw notOffered(type)
   const present = [...advisedActions(status), ...unpromptedActions(pressed, status)].find(
     (one) => one.type === type && members.every((id) => one.members?.includes(id)),
   )
@@ -46,7 +48,7 @@ function advisedActions(status: AdviceStatus): readonly StageAction[] {
   ]
 }
 
-/** The actions that may cost the login need the advice, whatever the pressed one claims. */
+/** A takeover and a recovery need the advice, whatever the pressed action claims. */
 function unpromptedActions(pressed: StageAction, status: AdviceStatus): readonly StageAction[] {
   const { members = [], type, unprompted } = pressed
   if (unprompted !== true) return []

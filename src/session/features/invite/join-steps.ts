@@ -2,9 +2,11 @@
 
 import { createHash } from "node:crypto"
 
+import { invariant } from "../../../core/base/assert.ts"
 import { equalBytes } from "../../../core/base/bytes.ts"
 import { tryOrNull } from "../../../core/base/errors.ts"
 import { awaitLazyImport } from "../../../core/base/late.ts"
+import { publicKeyFromMemberId } from "../../../core/refresh/state/member-id.ts"
 import { fingerprint } from "../../../io/crypto/member-key.ts"
 import { looksLikeCode, parseCode } from "../../../io/crypto/short-code.ts"
 import { parseTicket, type Ticket } from "../../../io/crypto/ticket.ts"
@@ -13,7 +15,7 @@ import { profileDirectory } from "../../../io/machine/profile.ts"
 import { sqliteView } from "../../../io/storage/sqlite.ts"
 import { decodeAdmission } from "../../../io/wire/admission.ts"
 import { asMultiaddr } from "../../../io/wire/options/typed-address.ts"
-import type { JoinClusterOptions, Joined } from "../../contracts/types.ts"
+import type { ClusterStatus, JoinClusterOptions, Joined } from "../../contracts/types.ts"
 import type { Candidate, MoreBlobs } from "./prepare-join.ts"
 
 export interface Admitted {
@@ -36,6 +38,21 @@ export function mayBeUsable(text: string): boolean {
 export function hasJoinedWith({ profile, ticket }: JoinClusterOptions): boolean {
   const saved = sqliteView(profileDirectory(profile).stateDb).readBlob("ticket")
   return saved !== null && equalBytes(saved, hashOf(ticket))
+}
+
+/** Returns the result of the join that {@link hasJoinedWith} has found, as far as it is known. */
+export function earlierJoin(
+  { profile, ticket }: JoinClusterOptions,
+  { members }: ClusterStatus,
+): Joined {
+  const admission = sqliteView(profileDirectory(profile).stateDb).readBlob("admission")
+  invariant(admission !== null, "a ticket is saved together with its admission")
+  const { member: id } = decodeAdmission(admission)
+  const invitedBy = members.find(({ self }) => self)?.invitedBy
+  const key = ticketIn(ticket)?.inviter ?? publicKeyFromMemberId(invitedBy ?? "")
+  const name = members.find((one) => publicKeyFromMemberId(one.id) === key)?.name ?? ""
+  const inviter = { name, did: key && `did:key:${key}`, fingerprint: key && fingerprint(key) }
+  return { inviter, id, fingerprint: fingerprint(publicKeyFromMemberId(id)) }
 }
 
 /** The same for every way to type it. @throws QuorateError `BAD_TICKET`. */

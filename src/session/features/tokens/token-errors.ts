@@ -4,6 +4,7 @@ import {
   isQuorateError,
   QuorateError,
   quote,
+  changedError,
   deviceRemovedError,
   retryableError,
   usageError,
@@ -164,24 +165,25 @@ const LOGIN_HINT = "If this lasts, log in again: call `login()`."
 /** The error of a login that the cluster couldn't store. */
 export function loginNotCommitted(status: ClusterStatus): QuorateError {
   const message = "too few devices can be reached to store a new login"
-  const waiting = {
-    cause: "no_quorum",
-    inDoubtSince: null,
-    nextAttemptAt: null,
-    takeoverAdvised: false,
-  }
-  const { hint, isOnlyDevice, problem } = timedOut({ ...status, ...waiting })
-  return new QuorateError("NO_QUORUM", "retryable", message, { hint, isOnlyDevice, problem })
+  const { hint, isOnlyDevice, login, problem } = timedOut(withoutQuorum(status))
+  return new QuorateError("NO_QUORUM", "retryable", message, { hint, isOnlyDevice, login, problem })
+}
+
+/** The status for a command that has found no quorum. Its own cause may be another, such as a logout. */
+function withoutQuorum(status: ClusterStatus): ClusterStatus {
+  const waiting = { inDoubtSince: null, nextAttemptAt: null, takeoverAdvised: false }
+  return { ...status, ...waiting, stage: "connecting", cause: "no_quorum" }
 }
 
 /** Adds to a command's `NO_QUORUM` what the status knows about its cause. */
 export function withQuorumProblem(error: unknown, status: () => ClusterStatus): unknown {
   if (!isQuorateError(error) || error.code !== "NO_QUORUM") return error
-  const found = error.problem === undefined ? quorumProblemOf(status()) : {}
+  if (error.problem !== undefined) return error
+  const waiting = withoutQuorum(status())
+  const found = quorumProblemOf(waiting)
   if (found.problem === undefined) return error
-  const { code, kind, message, statusCause } = error
-  const hint = found.isOnlyDevice === true ? timedOut(status()).hint : error.hint
-  return new QuorateError(code, kind, message, { ...found, cause: error, hint, statusCause })
+  const hint = found.isOnlyDevice === true ? timedOut(waiting).hint : error.hint
+  return changedError(error, { ...found, hint })
 }
 
 /** Follows the action, which is a safer step if there is one. */
@@ -267,13 +269,14 @@ function doubtProblemOf({ cause, inDoubtSince }: ClusterStatus): "in_doubt" | un
 
 /** The error for a caller that makes only one attempt, if there is no quorum to start it. */
 export function quorumNotFound(status: ClusterStatus): QuorateError {
-  const { hint, isOnlyDevice, problem } = timedOut(status)
+  const { hint, isOnlyDevice, login, problem } = timedOut(status)
   // A device that has just joined reports `starting` until it has heard from its cluster.
   const statusCause = status.cause === "starting" ? "no_quorum" : (status.cause ?? "no_quorum")
   const message = `the token can't be refreshed now (${statusCause})`
   return new QuorateError("NO_VALID_TOKEN", "retryable", message, {
     hint,
     isOnlyDevice,
+    login,
     problem,
     statusCause,
   })

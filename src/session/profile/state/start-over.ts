@@ -10,6 +10,7 @@ import { tryOrNull } from "../../../core/base/errors.ts"
 import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { ProfileChange } from "../../../core/ports/profile-change.ts"
 import type { Storage } from "../../../core/ports/storage.ts"
+import { isStillThatLogin } from "../../../core/status/login-name.ts"
 import { writeDurably } from "../../../io/files/change-file.ts"
 import { emptyFolder, removeFile } from "../../../io/files/remove.ts"
 import { TICKETS_FOLDER } from "../../../io/machine/open-tickets.ts"
@@ -22,7 +23,14 @@ import {
 import { type SqliteStorage, sqliteView } from "../../../io/storage/sqlite.ts"
 import { loadOrCreateIdentity } from "../setup/profile.ts"
 import { deleteOldStandby, hasStandbyFiles } from "../standby/files.ts"
-import { forgetResponses, hasLeft, refuseIfInUse, refuseIfNeeded, wasUsed } from "./joinable.ts"
+import {
+  forgetResponses,
+  hasLeft,
+  refuseIfInUse,
+  refuseIfNeeded,
+  savedLoginName,
+  wasUsed,
+} from "./joinable.ts"
 
 /**
  * The answer is final only while the caller holds the profile's lock, and no member runs.
@@ -36,8 +44,11 @@ export async function checkChange(
   change: ProfileChange,
 ): Promise<boolean> {
   if (isMade(directory, change)) return false
-  refuseIfInUse(directory, change.discardsLogin, change.isCutOff)
-  await refuseIfNeeded(directory, key, change.discardsLogin)
+  const { isCutOff, login } = change
+  const isAgreed = login === undefined || isStillThatLogin(login, savedLoginName(directory))
+  const discardsLogin = change.discardsLogin && isAgreed
+  refuseIfInUse(directory, discardsLogin, isCutOff)
+  await refuseIfNeeded(directory, key, discardsLogin)
   return true
 }
 
