@@ -26,7 +26,7 @@ const TASKS: Readonly<Record<string, string>> = {
   Errors: `ErrorKind QuorateError isQuorateError describeError ErrorCode PendingRefreshError`,
   "Session options": `SessionOptions ProviderOptions ClusterOptions KeyHolder Session`,
   Tokens: `session.idToken session.peekToken session.for GetTokenOptions Token IdTokenOptions IdToken
-    TokenTarget TargetSession requestHeaders RequestLine`,
+    TokenTarget ViewOptions TargetSession requestHeaders RequestLine`,
   Logins: `session.login session.catchUp session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
     TokenResponse LogoutOptions LoginEnd`,
   Status: `describeStage describeDevices session.perform StageDescription DeviceDescription StageAction

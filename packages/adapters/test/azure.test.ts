@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import { tokenCredential } from "../src/azure.ts"
+import { logInAs } from "../../../test/helpers/changing-account.ts"
 import { loggedIn, server } from "../../../test/session/profiles.ts"
 
 test("a client that has paused waits for `getToken`, instead of sending the token that it kept", async () => {
@@ -14,4 +15,19 @@ test("a client that has paused waits for `getToken`, instead of sending the toke
   now.mockReturnValue(kept.refreshAfterTimestamp + 60_000)
 
   expect(kept.expiresOnTimestamp).toBeLessThan(Date.now())
+})
+
+test("a request that was sent with a kept token isn't repeated as the next account", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const credential = tokenCredential(session)
+  const kept = await credential.getToken("any/.default")
+  expect(kept.token).toBe(session.peekToken().accessToken)
+  await logInAs(as, session, "bob")
+  // The client asks for the next token in the background, while its request is on its way.
+  await credential.getToken("any/.default")
+
+  const challenged = credential.getToken("any/.default", { claims: "{}" })
+
+  await expect(challenged).rejects.toMatchObject({ code: "DECLINED" })
 })

@@ -31,8 +31,8 @@ export class ClusterMarks {
     return Object.defineProperty(token, CLUSTER, { value: this.#marks.at(-1) })
   }
 
-  hasMarked(token: Owner): boolean {
-    return this.#marks.some((mark) => mark === token[CLUSTER])
+  hasMarked(token: object): boolean {
+    return this.#marks.some((mark) => mark === (token as Owner)[CLUSTER])
   }
 }
 

@@ -102,6 +102,16 @@ export interface GetTokenOptions extends TokenTarget {
   readonly failFast?: boolean | undefined
 }
 
+/** The options of `session.for`. */
+export interface ViewOptions extends TokenTarget {
+  /**
+   * A token of this session, or an `issuer` and a `subject`. While another account is logged in,
+   * the view's calls throw `DECLINED` with the problem `other_account`, and its `token` events are
+   * null. A token without a subject stands for its own login only.
+   */
+  readonly account?: Pick<Token, "issuer" | "subject">
+}
+
 /**
  * An ID token identifies the user (OIDC Core section 2), and contains personal data. Some services,
  * such as Kubernetes, require one.

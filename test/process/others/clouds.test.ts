@@ -23,6 +23,7 @@ import { roleCredentials } from "../../../packages/adapters/src/aws-role.ts"
 import { type TokenProvider, tokenProvider } from "../../../packages/adapters/src/aws-token.ts"
 import { tokenCredential } from "../../../packages/adapters/src/azure.ts"
 import type { Session } from "../../../src/index.ts"
+import { logInAs, rejectingOnce, statusesOf } from "../../helpers/changing-account.ts"
 import { REFRESHES_WITH_PAUSE, rejectingEndpoint } from "../../helpers/rejecting-endpoint.ts"
 import { loggedIn, server } from "../../session/profiles.ts"
 import { api, type Api } from "../../../packages/adapters/test/api.ts"
@@ -76,6 +77,19 @@ test("Azure clients whose requests are all rejected cause one refresh, and use e
   expect(new Set(last)).toEqual(new Set([`Bearer ${accessToken}`]))
 })
 
+test("an Azure client doesn't repeat a request as another account", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const challenge = `error="insufficient_claims", claims="${CLAIMS}"`
+  const target = await rejectingOnce(() => logInAs(as, session, "bob"), challenge)
+  const send = azureClient(session, target)
+
+  await expect(send()).rejects.toMatchObject({ code: "DECLINED", problem: "other_account" })
+
+  expect(statusesOf(target)).toEqual([401])
+  expect(await send()).toBe(200)
+})
+
 function bearerClient(token: TokenProvider, endpoint: string): STSClient {
   // Clients of services that use bearer tokens ask once for operations that begin together.
   const shared = memoizeIdentityProvider(token, isIdentityExpired, doesIdentityRequireRefresh)
@@ -105,6 +119,17 @@ test("five AWS operations whose bearer token is rejected cause one refresh", asy
   expect(as.counters().posts).toBe(1)
   const refused = target.seen.filter(({ status }) => status === 401)
   expect([refused.length, target.seen.length]).toEqual([5, 11])
+})
+
+test("an AWS client doesn't repeat an operation as another account", async () => {
+  const as = await server()
+  const { session } = await loggedIn(as)
+  const target = await rejectingOnce(() => logInAs(as, session, "bob"))
+
+  const sent = bearerClient(tokenProvider(session), target.url).send(new GetCallerIdentityCommand())
+
+  await expect(sent).rejects.toMatchObject({ $metadata: { httpStatusCode: 401 } })
+  expect(statusesOf(target)).toEqual([401])
 })
 
 test("an AWS endpoint that rejects a new bearer token too causes no refresh at its next 401", async () => {
