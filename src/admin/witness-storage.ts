@@ -1,9 +1,7 @@
 /** What the setup of a storage witness checks outside the member. */
 
-import { tryOrNull } from "../core/base/errors.ts"
 import { StorageError } from "../core/ports/witness-storage.ts"
-import { parseTicket } from "../io/crypto/ticket.ts"
-import { isWitnessUrl, urlForTicket } from "../io/wire/options/witness-url.ts"
+import { isWitnessUrl } from "../io/wire/options/witness-url.ts"
 import { isBucket } from "../io/witness-storage/bucket-environment.ts"
 import { gitStorage } from "../io/witness-storage/git.ts"
 import { isLocalPath } from "../io/witness-storage/local-path.ts"
@@ -14,6 +12,7 @@ export {
   setupState,
   waitForFirstVotes,
 } from "../session/features/devices/witness-setup.ts"
+export { storageNamedBy } from "../session/features/invite/ticket-storage.ts"
 
 /** The longest time for a read, in ms. */
 const READ_MS = 10_000
@@ -21,11 +20,6 @@ const READ_MS = 10_000
 /** True for a valid URL at which git needs credentials. */
 export function isRemoteRepository(url: string): boolean {
   return isWitnessUrl(url) && !isBucket(url) && !isLocalPath(url)
-}
-
-/** Returns the URL that a ticket suggests. Null for a code, and for a URL that no ticket may name. */
-export function storageNamedBy(ticket: string): string | null {
-  return urlForTicket(tryOrNull(() => parseTicket(ticket))?.storage ?? "")
 }
 
 /** Returns why git can't read the repository, or null if it can. Nothing is written. */

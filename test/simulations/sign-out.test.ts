@@ -7,6 +7,9 @@ import { describeError, describeStage } from "../../src/index.ts"
 import { twoDevices } from "./standby-household.ts"
 
 const SIGNED_OUT = { title: "Signed out", actions: [{ type: "login" }, { type: "join" }] }
+const warning = expect.stringContaining("signs your other devices out")
+/** The other devices still have the login. */
+const HAS_LEFT = { title: "Signed out", actions: [{ type: "join" }, { type: "login", warning }] }
 
 test.for(["full", "owner-only"] as const)(
   "a device that is %s signs out, and the other one keeps the login",
@@ -19,10 +22,10 @@ test.for(["full", "owner-only"] as const)(
     await home.finish(session.signOut())
 
     expect(session.status()).toMatchObject({ cause: "removed", hasLeft: true })
-    expect(describeStage(session.status())).toMatchObject(SIGNED_OUT)
-    expect(describeError(await home.getToken(laptop).catch((error) => error))).toMatchObject(
-      SIGNED_OUT,
-    )
+    expect(describeStage(session.status())).toMatchObject(HAS_LEFT)
+    expect(await home.getToken(laptop).catch(describeError)).toMatchObject(HAS_LEFT)
+    const unwarned = session.perform({ type: "login", label: "Log in" })
+    await expect(home.finish(unwarned)).rejects.toMatchObject({ problem: "risk_changed" })
     expect(titles).not.toContain("This device was removed")
     expect(await home.getToken(desk)).toMatchObject({ epoch: 1 })
   },
@@ -47,6 +50,7 @@ test("once the other device has signed out, the last one logs out", async () => 
 
   expect(desk.status().cause).toBe("logged_out")
   expect(describeStage(desk.status())).toMatchObject(SIGNED_OUT)
+  expect(describeStage(desk.status()).actions[0]).not.toHaveProperty("warning")
 })
 
 test.for(["desk", "laptop"] as const)(

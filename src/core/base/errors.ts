@@ -118,7 +118,7 @@ export class QuorateError extends Error {
    * value of `status().storageWitness` such as `not_found`.
    */
   declare readonly problem?: string
-  /** True if `problem` is the storage's, and no other device is left to continue without it. */
+  /** True if `problem` is the storage's or `signed_out`, and the login has no other device. */
   declare readonly isOnlyDevice?: true
   /** For `describeError`: names the login that a button of this error would give up. */
   declare readonly login?: string
@@ -224,11 +224,12 @@ function lastLineOf(stack: unknown): unknown {
  * The error for every call on a device that was removed, because no other member would accept its
  * tokens.
  */
-export function deviceRemovedError(hasLeft = false): QuorateError {
+export function deviceRemovedError(hasLeft = false, isOnlyDevice = false): QuorateError {
   const what = hasLeft ? "has signed out" : "was removed"
   const message = `this device ${what}: it no longer belongs to the devices that share the login`
   return new QuorateError("NOT_A_MEMBER", "refused", message, {
-    hint: `${hasLeft ? "call `login()`. Or " : ""}invite it again from another device, and join with that ticket`,
+    hint: `invite it again from another device, and join with that ticket${hasLeft ? ". Or call `login()`" : ""}`,
+    isOnlyDevice,
     problem: hasLeft ? "signed_out" : undefined,
     statusCause: "removed",
   })

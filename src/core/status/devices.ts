@@ -52,6 +52,14 @@ export const namesOf = (members: readonly AdviceMember[]): readonly string[] => 
   ...new Set(members.map(({ name }) => name)),
 ]
 
+/**
+ * True if this device has signed out, and others still have the login. A server that allows one
+ * grant for each user revokes theirs when this device logs in.
+ */
+export function mayEndOthersLogin(status: Pick<AdviceStatus, "hasLeft" | "members">): boolean {
+  return status.hasLeft === true && otherDevices(status).some(isFull)
+}
+
 export function mayRefresh({ members }: Pick<AdviceStatus, "members">): boolean {
   return members.some((one) => one.self && isFull(one))
 }

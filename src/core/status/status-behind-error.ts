@@ -50,6 +50,7 @@ export function statusBehind(error: ErrorFacts, texts: AllStageTexts): StageStat
   const status = stageBehind(lacksQuorum ? { ...error, statusCause: "no_quorum" } : error)
   if (status === null) return null
   const other = absent("other", texts.anotherDevice)
+  if (status.hasLeft === true) return error.isOnlyDevice ? status : { ...status, members: [other] }
   if (problem === "no_vote") {
     const voters = ["first", "second"].map((id) => absent(id, texts.votingDevice))
     const members = [{ ...SELF, role: "learner" } as const, ...voters, STORAGE]

@@ -79,6 +79,14 @@ export interface StageTexts {
   readonly discardWarning?: string
   /** Replaces it on a device that its storage witness no longer serves. */
   readonly rejoinWarning?: string
+  /** The text of the error if a join has failed, and the ticket names a storage. */
+  readonly ticketStorage?: string
+  /** The label of the action `join` that uses that storage. */
+  readonly ticketStorageLabel?: string
+  /** The warning of that action. It must show `{url}`. */
+  readonly ticketStorageWarning?: string
+  /** The warning of the action `login` after a sign-out, if other devices still have the login. */
+  readonly secondLoginWarning?: string
   /** Follows the warning of `remove` if the device has begun a refresh. It must state the risk. */
   readonly holderWarning?: string
   /** The line below a device's name, for each of its states. */

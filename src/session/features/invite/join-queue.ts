@@ -6,7 +6,7 @@ import { changedError, isQuorateError } from "../../../core/base/errors.ts"
 import { raceWithAbort } from "../../../io/machine/keep-alive.ts"
 import { profileDirectory } from "../../../io/machine/profile.ts"
 import type { JoinClusterOptions, Joined } from "../../contracts/types.ts"
-import { savedLoginName } from "../../profile/state/joinable.ts"
+import { isInUse, savedLoginName } from "../../profile/state/joinable.ts"
 import { hasJoinedWith } from "./join-steps.ts"
 
 export interface JoinAttempt extends JoinClusterOptions {
@@ -38,6 +38,8 @@ export async function joinInTurn(
     // `describeError` offers to give that login up.
     if (error.problem === "has_own_login" || error.problem === "cut_off")
       throw changedError(error, { login: savedLoginName(directory) })
-    throw error
+    // The button that names the ticket's storage repeats this call, with the user's consent.
+    const hasConsent = error.ticketStorage !== undefined && login !== undefined
+    throw hasConsent && isInUse(directory) ? changedError(error, { login }) : error
   })
 }

@@ -17,6 +17,7 @@ import { decodeAdmission } from "../../../io/wire/admission.ts"
 import { asMultiaddr } from "../../../io/wire/options/typed-address.ts"
 import type { ClusterStatus, JoinClusterOptions, Joined } from "../../contracts/types.ts"
 import type { Candidate, MoreBlobs } from "./prepare-join.ts"
+import { storageNamedBy } from "./ticket-storage.ts"
 
 export interface Admitted {
   readonly joined: Joined
@@ -89,6 +90,8 @@ export async function requestAdmission(
     applicant: { ...applicant, platform: process.platform },
     waiting: (inviter) => waiting?.(inviter, own),
     progress,
+    ticketStorage:
+      cluster?.witnessStorage == null ? (storageNamedBy(text) ?? undefined) : undefined,
     signal: signal ?? null,
   })
   const { admission, blobs, inviter } = await keepAliveDuring(presented)

@@ -20,6 +20,7 @@ import {
   quorumProblemOf,
 } from "../../../core/status/advice.ts"
 import type { Advice } from "../../../core/status/advice-types.ts"
+import { mayEndOthersLogin } from "../../../core/status/devices.ts"
 import { describeStage, reasonOf, type StageDescription } from "../../../core/status/describe.ts"
 import { type Reason, stageTexts } from "../../../core/status/texts.ts"
 import { actionIsLogin } from "../../../core/status/traits.ts"
@@ -86,7 +87,8 @@ export function witnessHasNoTokens(): QuorateError {
 
 export function loginRequired(status: ClusterStatus): QuorateError {
   const { cause } = status
-  if (cause === "removed") return deviceRemovedError(status.hasLeft)
+  if (cause === "removed")
+    return deviceRemovedError(status.hasLeft, status.hasLeft && !mayEndOthersLogin(status))
   const { action, title } = describeStage(status)
   const facts = { code: "LOGIN_REQUIRED", kind: "login", statusCause: cause ?? undefined }
   const elsewhere = asksForLogin(facts) ? null : cause === "stuck" ? title : action
