@@ -3,18 +3,19 @@
 import { execFileSync, spawn } from "node:child_process"
 import { randomBytes } from "node:crypto"
 import { once } from "node:events"
-import { appendFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
+import { appendFileSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs"
 import { createServer } from "node:https"
 import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-import { describe, expect, onTestFinished, test } from "vitest"
+import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { gitOverSsh, hasSshServer } from "../../../cluster/git-over-ssh.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { RateLimitError } from "../../../src/io/witness-storage/rate-limit.ts"
+import { SshSockets } from "../../../src/io/witness-storage/ssh-sockets.ts"
 import { removeFolder } from "../../helpers/folders.ts"
 import { isPosix } from "../../helpers/portable.ts"
 
@@ -33,6 +34,14 @@ function open(url: string, HOME: string, env: NodeJS.ProcessEnv = {}) {
     env: { HOME, PATH: process.env["PATH"], GIT_CONFIG_NOSYSTEM: "1", ...env },
   })
   return { closing, limit, storage }
+}
+
+/** Opens an object as the product does, with this process's environment. */
+function openHere(url: string, name: string, sshCommand: string) {
+  const closing = new AbortController()
+  onTestFinished(SshSockets.ofProcess().close)
+  const deadline = (): AbortSignal => AbortSignal.timeout(60_000)
+  return { closing, ...gitStorage(url, name, deadline, { closing: closing.signal, sshCommand }) }
 }
 
 function program(folder: string, name: string, script: string): string {
@@ -65,7 +74,74 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
     },
   )
 
-  test("closing the storage ends its connection, without waiting until that is idle", async () => {
+  test("the objects of a process share one connection", async () => {
+    const { server } = await host()
+    const first = openHere(server.url, "first", server.command)
+    await first.read()
+    first.closing.abort()
+
+    await openHere(server.url, "second", server.command).swap(null, randomBytes(8))
+
+    expect(server.connections).toBe(1)
+  })
+
+  test("another command, URL or environment doesn't get that connection", async () => {
+    const { folder, server } = await host()
+    await openHere(server.url, "object", server.command).read()
+    writeFileSync(`${server.key}.pub`, "")
+
+    for (const storage of [
+      openHere(server.url, "object", `${server.command} -o IdentitiesOnly=yes`),
+      openHere(`${server.url}/`, "object", server.command),
+      open(server.url, folder, { GIT_SSH_COMMAND: server.command }).storage,
+    ])
+      await expect(storage.read()).rejects.toMatchObject({ problem: "denied" })
+  })
+
+  test("a call that fails doesn't disturb another object's call that is connecting", async () => {
+    const { folder, server } = await host()
+    const [waits, goes] = [join(folder, "waits"), join(folder, "goes")]
+    const script = `[ -e ${waits} ] && exit 255; : > ${waits}
+      until [ -e ${goes} ]; do sleep 0.05; done; exec ${server.command} "$@"`
+    const ssh = program(folder, "ssh", script)
+    const slow = openHere(server.url, "slow", ssh).read()
+    await expect.poll(() => existsSync(waits)).toBe(true)
+
+    const failing = openHere(server.url, "failing", ssh).read()
+    await failing.catch(() => {})
+    writeFileSync(goes, "")
+
+    expect(await slow).toBeNull()
+    await expect(failing).rejects.toMatchObject({ problem: "unreachable" })
+  })
+
+  test("after a sleep, no object waits for the old connection", async () => {
+    const { server } = await host()
+    await openHere(server.url, "first", server.command).read()
+
+    server.freeze()
+    const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 3_600_000)
+    onTestFinished(() => clock.mockRestore())
+
+    expect(await openHere(server.url, "second", server.command).read()).toBeNull()
+  })
+
+  test("a process ends its connection when it exits", async () => {
+    const { folder, server } = await host()
+    const log = join(folder, "log")
+    const sshCommand = program(folder, "ssh", `${server.command} "$@" 2>>${log}`)
+    const module = new URL("../../../src/io/witness-storage/git.ts", import.meta.url)
+    const source = `const { gitStorage } = await import("${module.href}")
+      const [url, sshCommand] = process.argv.slice(1)
+      await gitStorage(url, "object", () => new AbortController().signal, { sshCommand }).read()`
+
+    const words = ["--input-type=module", "--eval", source, server.url, sshCommand]
+    await once(spawn(process.execPath, words, { stdio: "inherit" }), "exit")
+
+    expect(readFileSync(log, "utf8")).toContain("Exit request sent")
+  })
+
+  test("closing a storage with another environment ends its connection at once", async () => {
     const { folder, server } = await host()
     const log = join(folder, "log")
     const GIT_SSH = program(folder, "ssh", `${server.command} "$@" 2>>${log}`)
@@ -141,6 +217,13 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
       detail: "The quota is used up. [remote rejected] (pre-receive hook declined)",
     })
   })
+})
+
+test("each copy of the module in a bundle finds the same connections", async () => {
+  const path = "../../../src/io/witness-storage/ssh-sockets.ts?copy"
+  const copy = ((await import(path)) as { SshSockets: typeof SshSockets }).SshSockets
+  expect(copy).not.toBe(SshSockets)
+  expect(copy.ofProcess()).toBe(SshSockets.ofProcess())
 })
 
 test.runIf(isPosix)("a retry doesn't use the connection of a call that has failed", async () => {

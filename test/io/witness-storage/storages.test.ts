@@ -27,6 +27,7 @@ import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { runGit } from "../../../src/io/witness-storage/run-git.ts"
 import { inScratchRepository } from "../../../src/io/witness-storage/scratch-repository.ts"
 import { SshConnection } from "../../../src/io/witness-storage/ssh-connection.ts"
+import { SshSockets } from "../../../src/io/witness-storage/ssh-sockets.ts"
 import { isPosix } from "../../helpers/portable.ts"
 import { removeFolder } from "../../helpers/folders.ts"
 
@@ -281,7 +282,7 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     "on %s, the command %j runs with the timeouts %j",
     async ([platform, given, limits]) => {
       const spy = vi.spyOn(process, "platform", "get").mockReturnValue(platform)
-      const env = await new SshConnection()
+      const env = await new SshConnection("", new SshSockets())
         .use({}, given, async (one) => one)
         .finally(() => spy.mockRestore())
       expect(env["GIT_SSH_COMMAND"]?.match(/ConnectTimeout=\d+/g) ?? []).toEqual(limits)
