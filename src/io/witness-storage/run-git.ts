@@ -19,6 +19,8 @@ export interface GitResult {
 export interface GitOptions {
   readonly signal: AbortSignal
   readonly input?: Uint8Array | undefined
+  /** Without this, git fails where it would start ssh. */
+  readonly allowsSsh?: boolean | undefined
   /** @defaultValue this process's environment */
   readonly env?: NodeJS.ProcessEnv | undefined
   /** If git has to be ended, the programs that it has started get no signal. */
@@ -71,7 +73,7 @@ function withoutBundledLibraries({
 export function runGit(
   repository: string,
   args: readonly string[],
-  { env: given = process.env, input, secrets, signal, sparesChildren = false }: GitOptions,
+  { allowsSsh, env: given = process.env, input, secrets, signal, sparesChildren }: GitOptions,
 ): Promise<GitResult> {
   const inherited = Object.entries(given).filter(([name]) => !REPOSITORY_VARIABLES.test(name))
   const env = {
@@ -79,7 +81,7 @@ export function runGit(
     ...withoutBundledLibraries(given),
     ...NO_PROMPTS,
     GIT_DIR: repository,
-    GIT_ALLOW_PROTOCOL: "file:ssh:https",
+    GIT_ALLOW_PROTOCOL: allowsSsh === true ? "file:ssh:https" : "file:https",
     LC_ALL: "C",
     [WITNESS_GIT_VARIABLE]: "1",
   }
@@ -93,7 +95,7 @@ export function runGit(
     const stop = (): void => {
       const { pid } = child
       // git may pass SIGTERM on.
-      if (sparesChildren) child.kill("SIGKILL")
+      if (sparesChildren === true) child.kill("SIGKILL")
       else if (pid !== undefined) tryOrNull(() => process.kill(detached ? -pid : pid, "SIGTERM"))
       for (const stream of child.stdio) stream?.destroy()
     }

@@ -5,6 +5,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   utimesSync,
   writeFileSync,
@@ -14,7 +15,7 @@ import { join } from "node:path"
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
-import { SshRefusal } from "../../../src/core/ports/witness-storage.ts"
+import { OBJECT_BYTES_MAX, SshRefusal } from "../../../src/core/ports/witness-storage.ts"
 import {
   describeStorageProblem,
   STORAGE_EN,
@@ -92,18 +93,31 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     expect(await storage.swap(revision, randomBytes(1))).toBeNull()
   })
 
-  test("a commit that something else has pushed can be replaced", async () => {
-    const path = repository()
-    const git = (...args: string[]): string =>
-      String(execFileSync("git", ["-C", path, ...args])).trim()
-    const author = ["-c", "user.name=a", "-c", "user.email=a@invalid"]
-    const revision = git(...author, "commit-tree", "-m", "other", git("write-tree"))
-    git("update-ref", "refs/quorate/object", revision)
+  test.for([
+    ["no file", (git) => git("", "mktree")],
+    ["a folder", (git) => git(`040000 tree ${git("", "mktree")}\twitness`, "mktree")],
+    [
+      "a huge file",
+      (git) => {
+        const blob = git("x".repeat(3 * OBJECT_BYTES_MAX), "hash-object", "-w", "--stdin")
+        return git(`100644 blob ${blob}\twitness`, "mktree")
+      },
+    ],
+  ] satisfies [string, (git: (...words: [string, ...string[]]) => string) => string][])(
+    "a foreign commit with %s can be replaced",
+    async ([, treeOf]) => {
+      const path = repository()
+      const git = (input: string, ...args: string[]): string =>
+        String(execFileSync("git", ["-C", path, ...args], { input })).trim()
+      const author = ["-c", "user.name=a", "-c", "user.email=a@invalid"]
+      const revision = git("其他\n\n1 blob 1\n", ...author, "commit-tree", treeOf(git))
+      git("", "update-ref", "refs/quorate/object", revision)
 
-    const storage = gitStorage(path, "object", never)
-    expect(await storage.read()).toEqual({ revision, bytes: Buffer.alloc(0) })
-    expect(await storage.swap(revision, randomBytes(1))).not.toBeNull()
-  })
+      const storage = gitStorage(path, "object", never)
+      expect(await storage.read()).toEqual({ revision, bytes: Buffer.alloc(0) })
+      expect(await storage.swap(revision, randomBytes(1))).not.toBeNull()
+    },
+  )
 
   test.runIf(isPosix).for([
     ["Host key verification failed.", "unknown_host"],
@@ -221,6 +235,58 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     const read = gitStorage("https://localhost/private.git", "object", never).read()
     await expect(read).rejects.toThrow(/^SSH: /)
   })
+
+  /** Returns a function that lists the commands with which git was started since its last call. */
+  function watchGit(): () => readonly string[] {
+    const folder = directory()
+    const [log, git] = [join(folder, "log"), execFileSync("sh", ["-c", "command -v git"])]
+    const script = `#!/bin/sh\necho "$@" >> ${log}\nexec ${String(git).trim()} "$@"\n`
+    writeFileSync(join(folder, "git"), script, { mode: 0o700 })
+    vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`)
+    return () => {
+      const lines = readFileSync(log, "utf8")
+      rmSync(log)
+      return lines.replaceAll(/-c \S+ /g, "").match(/^\S+/gm) ?? []
+    }
+  }
+
+  /** Returns an `ssh` that runs git's remote command here, unless it would be allowed to prompt. */
+  function localSsh(): string {
+    const path = join(directory(), "ssh")
+    const script = `case "$*" in *BatchMode=yes*) for last; do :; done; exec sh -c "$last";; esac`
+    writeFileSync(path, `#!/bin/sh\n${script}\n`, { mode: 0o700 })
+    return path
+  }
+
+  test.runIf(isPosix).for(["without SSH", "with a given SSH command"])(
+    "a call %s starts git twice",
+    async (way) => {
+      const url = `${way === "without SSH" ? "" : "git@localhost:"}${repository()}`
+      const storage = gitStorage(url, "object", never, { sshCommand: localSsh() })
+      const started = watchGit()
+
+      const revision = await storage.swap(null, Buffer.from("one\n"))
+      expect(started()).toEqual(["fast-import", "push"])
+      expect(await storage.read()).toEqual({ revision, bytes: Buffer.from("one\n") })
+      expect(started()).toEqual(["fetch", "cat-file"])
+    },
+  )
+
+  test.runIf(isPosix).for(["insteadOf", "pushInsteadOf"])(
+    "a URL that %s rewrites to SSH gets the user's core.sshCommand",
+    async (rule) => {
+      const path = repository()
+      vi.stubEnv("GIT_SSH_COMMAND", undefined)
+      const rewrite = `'url.git@localhost:.${rule}=https://localhost'`
+      vi.stubEnv("GIT_CONFIG_PARAMETERS", `${rewrite} 'core.sshCommand=${localSsh()}'`)
+      const storage = gitStorage(`https://localhost${path}`, "object", never)
+      const revision = await storage.swap(null, randomBytes(1))
+      const started = watchGit()
+
+      expect(await storage.swap(revision, randomBytes(1))).not.toBeNull()
+      expect(started()).toEqual(["config", "fast-import", "push"])
+    },
+  )
 
   test.runIf(isPosix)("the user's file system monitor isn't started", async () => {
     const [path, monitor] = [repository(), join(directory(), "monitor")]
