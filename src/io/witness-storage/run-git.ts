@@ -1,6 +1,6 @@
 /** Runs the user's own git with the user's credentials, so that it can neither prompt nor hang. */
 
-import { spawn } from "node:child_process"
+import { type ChildProcess, spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 
@@ -8,6 +8,8 @@ import { tryOrNull, errorCodeOrNull } from "../../core/base/errors.ts"
 import { OBJECT_BYTES_MAX, StorageError } from "../../core/ports/witness-storage.ts"
 import { withoutInheritedDescriptors } from "../machine/inherited-descriptors.ts"
 import { WITNESS_GIT_VARIABLE } from "../machine/storage-check.ts"
+import { runTool } from "../machine/system-tool.ts"
+import { isWindows, systemTool } from "../machine/windows/access.ts"
 import { isNoise, storageWords } from "./words.ts"
 
 export interface GitResult {
@@ -65,6 +67,18 @@ function withoutBundledLibraries({
   return { LD_LIBRARY_PATH: kept.join(":") }
 }
 
+/** On Windows, the process named git may be only a launcher, and there are no process groups. */
+function endWithChildren(git: ChildProcess): void {
+  const { exitCode, pid, signalCode } = git
+  if (pid === undefined) return
+  if (!isWindows()) return void tryOrNull(() => process.kill(-pid, "SIGTERM"))
+  // Windows may reuse the ID once Node has seen the exit. That can't happen while this call blocks.
+  if (exitCode !== null || signalCode !== null) return
+  tryOrNull(() => runTool(systemTool("taskkill"), ["/pid", String(pid), "/t", "/f"]))
+  // A policy may forbid taskkill.
+  git.kill()
+}
+
 /**
  * A git that prints too much is ended, and counts as failed.
  *
@@ -86,17 +100,16 @@ export function runGit(
     [WITNESS_GIT_VARIABLE]: "1",
   }
   // In a session of its own, ssh has no terminal on which it could ask for a passphrase.
-  const detached = process.platform !== "win32"
+  const detached = !isWindows()
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(new GitTimeout())
     // git may start a process that stays, such as the daemon of its credential cache.
     const stdio = withoutInheritedDescriptors(["pipe", "pipe", "pipe"])
     const child = spawn("git", args, { cwd: repository, detached, env, stdio, windowsHide: true })
     const stop = (): void => {
-      const { pid } = child
       // git may pass SIGTERM on.
       if (sparesChildren === true) child.kill("SIGKILL")
-      else if (pid !== undefined) tryOrNull(() => process.kill(detached ? -pid : pid, "SIGTERM"))
+      else endWithChildren(child)
       for (const stream of child.stdio) stream?.destroy()
     }
     const aborted = (): void => {

@@ -15,6 +15,7 @@ import { join } from "node:path"
 
 import { describe, expect, onTestFinished, test, vi } from "vitest"
 
+import { tryOrNull } from "../../../src/core/base/errors.ts"
 import { OBJECT_BYTES_MAX, SshRefusal } from "../../../src/core/ports/witness-storage.ts"
 import {
   describeStorageProblem,
@@ -312,6 +313,50 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
       problem: "unreachable",
       detail: expect.stringMatching(/SSH agent .* approval.* blocks SSH/),
     })
+  })
+
+  describe.runIf(isPosix)("on Windows, a timeout", () => {
+    /** Ends a git that hangs. Returns its ID, and what a `taskkill` that fails was told. */
+    async function endGit(how: "runs" | "has exited" | "spares children") {
+      const folder = directory()
+      const [log, pidFile] = [join(folder, "log"), join(folder, "pid")]
+      // This child keeps git's pipes open, until the test's folder is removed.
+      const child = `(while [ -e ${pidFile} ]; do sleep 0.05; done) &`
+      const last = how === "has exited" ? "" : "wait"
+      const scripts = {
+        git: `echo $$ > ${pidFile}.new; mv ${pidFile}.new ${pidFile}; ${child} ${last}`,
+        "Windows\\System32\\taskkill.exe": `echo "$@" > ${log}; exit 1`,
+      }
+      for (const [name, script] of Object.entries(scripts))
+        writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o700 })
+      vi.stubEnv("SystemRoot", join(folder, "Windows"))
+      vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`)
+      const platform = vi.spyOn(process, "platform", "get").mockReturnValue("win32")
+      onTestFinished(() => platform.mockRestore())
+      const ended = new AbortController()
+      const sparesChildren = how === "spares children"
+      const run = runGit(folder, [], { signal: ended.signal, sparesChildren })
+      await expect.poll(() => existsSync(pidFile)).toBe(true)
+      const pid = Number(readFileSync(pidFile, "utf8"))
+      const exited = () => expect.poll(() => tryOrNull(() => process.kill(pid, 0))).toBeNull()
+      if (how === "has exited") await exited()
+
+      ended.abort()
+
+      await expect(run).rejects.toMatchObject({ problem: "unreachable" })
+      await exited()
+      return { pid, told: tryOrNull(() => readFileSync(log, "utf8")) }
+    }
+
+    test("asks taskkill to end git's children, and ends git even if that fails", async () => {
+      const { pid, told } = await endGit("runs")
+      expect(told).toBe(`/pid ${pid} /t /f\n`)
+    })
+
+    test.for(["has exited", "spares children"] as const)(
+      "starts no taskkill for a git that %s",
+      async (how) => expect((await endGit(how)).told).toBeNull(),
+    )
   })
 
   test.runIf(isPosix)("a call that hangs quotes what ssh was waiting for", async () => {
