@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
 import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
+import { laptopBehind, UNAPPLIED_NEWS } from "../../cluster/simulate/unapplied-news.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { SshSilence, StorageError } from "../../src/core/ports/witness-storage.ts"
 import type { Capability } from "../../src/core/refresh/types.ts"
@@ -115,6 +116,30 @@ test("an attempt that has shown entries counts only once they are applied", asyn
   expect(await call(laptop)).toMatchObject({ epoch: 2 })
 })
 
+test.for(Object.entries(UNAPPLIED_NEWS))("%s", async ([, story]) => {
+  await expect(story()).resolves.toBeUndefined()
+})
+
+test("while news can't be applied, the next command asks again, and later ones back off", async () => {
+  const { command, home } = await laptopBehind()
+  const pausesMs: number[] = []
+  let endedMs = home.nowMs
+
+  while (pausesMs.length < 8) {
+    const startMs = home.nowMs
+    const { epoch, waitedMs } = await command()
+    expect(epoch).toBe(1)
+    if (waitedMs > 0) {
+      pausesMs.push(startMs - endedMs)
+      endedMs = home.nowMs
+    } else await home.runFor(10_000)
+  }
+
+  expect(pausesMs.map((ms) => Math.floor(ms / 10_000) * 10)).toEqual([
+    0, 0, 30, 60, 120, 240, 300, 300,
+  ])
+})
+
 test.each([
   ["stay open", false],
   ["run short commands", true],
@@ -160,14 +185,44 @@ test("without a witness, the voter never waits, and the other device once", asyn
   expect((await call(laptop)).waitedMs).toBe(0)
 })
 
-test.each([
-  ["a denial", new StorageError("denied"), HOUR_MS],
-  ["an SSH agent that awaits approval", new SshSilence("no output"), HOUR_MS],
-  ["a Retry-After", new StorageError("unavailable", "429", 20 * MINUTE_MS), 20 * MINUTE_MS],
-])("after %s, the storage gets its pause", async (_, error, holdMs) => {
+const DENIALS = [
+  ["a denial", new StorageError("denied")],
+  ["an SSH agent that awaits approval", new SshSilence("no output")],
+] as const
+
+test.each(DENIALS)("after %s, the next attempt follows as usual", async (_, error) => {
+  const { call, desk, home, laptop, restart, storage } = await household()
+  storage.refusal = () => error
+  await call(laptop)
+  // Each start of the member reads the storage too.
+  await restart(laptop)
+  await home.runFor(10_000)
+  storage.refusal = () => null
+  await home.login(desk)
+  await home.runFor(PAUSE_MS)
+
+  expect((await call(laptop)).epoch).toBe(2)
+})
+
+test.each(DENIALS)("if %s repeats, the pause grows to an hour", async (_, error) => {
   const { call, home, laptop, storage } = await household()
   storage.refusal = () => error
-  if (error.mayAwaitApproval) await call(laptop).then(() => home.runFor(PAUSE_MS))
+  const minutes: number[] = []
+
+  for (let minute = 0; minute < 200; minute += 1) {
+    const [{ reads }, endMs] = [storage.counts, home.nowMs + MINUTE_MS]
+    await call(laptop)
+    await home.runFor(endMs - home.nowMs)
+    if (storage.counts.reads > reads) minutes.push(minute)
+  }
+
+  expect(minutes).toEqual([0, 4, 20, 66, 127, 188])
+})
+
+test("after a Retry-After, the storage gets its pause", async () => {
+  const { call, home, laptop, storage } = await household()
+  const holdMs = 20 * MINUTE_MS
+  storage.refusal = () => new StorageError("unavailable", "429", holdMs)
   await call(laptop)
   const { reads } = storage.counts
 
@@ -178,17 +233,6 @@ test.each([
   await home.runFor(MINUTE_MS)
   await call(laptop)
   expect(storage.counts.reads).toBe(reads + 1)
-})
-
-test("one slow SSH connection doesn't keep a device at the previous login", async () => {
-  const { call, desk, home, laptop, storage } = await household()
-  storage.refusal = () => new SshSilence("no output")
-  await call(laptop)
-  storage.refusal = () => null
-  await home.login(desk)
-  await home.runFor(PAUSE_MS)
-
-  expect((await call(laptop)).epoch).toBe(2)
 })
 
 test("connected devices read no storage, and wait for one round trip", async () => {

@@ -53,10 +53,14 @@ export class StorageError extends Error {
     this.retryAfterMs = retryAfterMs
   }
 
-  /** Hosts answer "not found" to credentials that have no access, so that is a denial too. */
   get isDenial(): boolean {
-    return ["denied", "not_found", "depends_on_login"].includes(this.problem)
+    return isDenial(this.problem)
   }
+}
+
+/** Hosts answer "not found" to credentials that have no access, so that is a denial too. */
+export function isDenial(state: StorageProblem | "ok" | null): boolean {
+  return state === "denied" || state === "not_found" || state === "depends_on_login"
 }
 
 /** SSH has printed nothing in time. An agent may be waiting for the user's approval. */

@@ -78,22 +78,70 @@ test("a hold outlasts later notes, until its time is over or the storage answers
   expect(notes.last()).toMatchObject({ leftMs: 0, isHeld: false })
 })
 
-test.for([
-  [["silent"], false],
-  [["silent", "silent"], true],
-  [["silent", "responds", "silent"], false],
-  [["silent", "offline", "silent"], false],
-] as const)("only a repeated silence of SSH begins a hold: %j", ([calls, isHeld]) => {
-  const { notes } = device()
-
-  for (const call of calls) {
+test("only a response ends `behind`, and the callers of one attempt count once", () => {
+  const { clock, notes, pass } = device()
+  const attempt = (): void => {
+    const began = momentOf(clock)
     notes.save("open")
-    if (call === "responds") notes.storageResponded()
-    else
-      notes.storageFailed(call === "silent" ? new SshSilence("") : new StorageError("unreachable"))
+    notes.save("behind")
+    pass(ASK_MS)
+    for (let callers = 0; callers < 20; callers += 1) notes.ended(began)
   }
 
-  expect(notes.last()?.isHeld).toBe(isHeld)
+  attempt()
+  expect(notes.last()).toMatchObject({ state: "behind", leftMs: 0 })
+  attempt()
+  expect(notes.last()).toMatchObject({ state: "behind", leftMs: 30_000 })
+  notes.save("done")
+  attempt()
+  expect(notes.last()).toMatchObject({ state: "behind", leftMs: 0 })
+})
+
+test("news is no reason to repeat a denied attempt early", () => {
+  const { clock, notes } = device()
+  notes.save("behind")
+  notes.storageFailed(new StorageError("denied"))
+  notes.ended(momentOf(clock))
+
+  expect(notes.last()).toEqual({ state: "behind", leftMs: ASK_EVERY_MS, isHeld: false })
+})
+
+test.for([
+  [["silent"], 0],
+  [["denied"], 0],
+  [["silent", "denied"], 15],
+  [["denied", "denied", "denied"], 45],
+  [["denied", "denied", "denied", "denied", "denied"], 60],
+  [["denied", "responds", "denied"], 0],
+  [["silent", "offline", "silent"], 0],
+] as const)("the hold after %j has %i minutes, however long ago they began", ([calls, minutes]) => {
+  const { notes, pass } = device()
+  notes.setNeeded(true)
+  const errors = {
+    denied: new StorageError("denied"),
+    offline: new StorageError("unreachable"),
+    silent: new SshSilence(""),
+  }
+
+  for (const call of calls) {
+    pass(86_400_000)
+    if (call === "responds") notes.storageResponded()
+    else notes.storageFailed(errors[call])
+  }
+
+  expect(notes.last()?.leftMs).toBe(minutes * 60_000)
+})
+
+test("denials during a hold don't lengthen it", () => {
+  const { notes, pass } = device()
+  notes.setNeeded(true)
+
+  for (let denials = 0; denials < 3; denials += 1) {
+    notes.storageFailed(new StorageError("denied"))
+    pass(ASK_EVERY_MS)
+  }
+
+  expect(notes.last()?.leftMs).toBe(ASK_EVERY_MS)
 })
 
 test.each(["", '{"state":', '{"wallMs":"soon"}'])(

@@ -24,8 +24,13 @@ export interface AskFirstParts {
   readonly clock: Clock
   readonly shared: Pick<Coordinator, "askVoters" | "status">
   readonly askNotes: AskNotes
-  /** See `LateStart`. */
-  readonly start?: { attempt(): Promise<boolean> } | undefined
+  /** See `DeferredStart`. */
+  readonly start?:
+    | {
+        attempt(): Promise<boolean>
+        withoutMember?(work: () => Promise<void>): Promise<void> | null
+      }
+    | undefined
   /**
    * Reads the storage witness without a member, or returns null if that would prove nothing.
    * Resolves with true if the object has changed. Never rejects.
@@ -39,6 +44,8 @@ export class AskFirst {
   #quiet: { readonly from: Moment; readonly ms: number } | null = null
   #firstUseMs: number | null = null
   #asking: Promise<void> | null = null
+  /** When the attempt in progress began, until it is counted. */
+  #began: Moment | null = null
   #isClosed = false
 
   constructor(parts: AskFirstParts) {
@@ -65,6 +72,8 @@ export class AskFirst {
 
   close(): void {
     this.#isClosed = true
+    // Commands that never wait for the end must back off too.
+    if (this.#isBehind) this.#count()
   }
 
   #leftMs(): number {
@@ -94,35 +103,50 @@ export class AskFirst {
     return (this.#asking ??= this.#askInTime(isAwaited).finally(() => (this.#asking = null)))
   }
 
+  get #isBehind(): boolean {
+    return this.#began !== null && this.#parts.askNotes.last()?.state === "behind"
+  }
+
+  #count(): void {
+    if (this.#began !== null) this.#parts.askNotes.ended(this.#began)
+    this.#began = null
+  }
+
   async #askInTime(isAwaited: boolean): Promise<void> {
     const { askNotes, clock } = this.#parts
-    const isBehind = (): boolean => askNotes.last()?.state === "behind"
     // The attempt counts from here, because the machine may sleep before it ends.
-    const began = momentOf(clock)
+    const began = (this.#began = momentOf(clock))
     const attempt = this.#attempt(isAwaited, began).catch(() => {})
     const hasEnded = (await withTimeoutOrNull(clock, ASK_MS, attempt)) !== null
-    if (!hasEnded && isBehind()) await withTimeoutOrNull(clock, ASK_MS, attempt)
+    if (!hasEnded && this.#isBehind) await withTimeoutOrNull(clock, ASK_MS, attempt)
     if (this.#isClosed) return
-    const last = askNotes.last()
-    // The member notes its result, unless it is slow, or the primary process doesn't respond.
-    if (last !== null && last.state !== "behind" && last.leftMs <= AHEAD_MS)
-      askNotes.save("done", began)
     // This also limits the attempts if the note can't be written.
-    if (isBehind()) this.#quietFor(ASK_MS)
+    if (this.#isBehind) this.#quietFor(ASK_MS)
     else this.#quietFor(AHEAD_MS, began)
+    const last = askNotes.last()
+    if (last?.state !== "done" || last.leftMs <= AHEAD_MS) this.#count()
+    this.#began = null
   }
 
   async #attempt(isAwaited: boolean, began: Moment): Promise<void> {
-    const { askNotes, clock, hasStorageChanged, shared, start } = this.#parts
-    let last = askNotes.last()
-    for (; last?.state === "open" && !this.#isClosed; last = askNotes.last())
-      await pause(clock, POLL_MS)
+    const { askNotes, hasStorageChanged, shared, start } = this.#parts
+    if (askNotes.last()?.state === "open") {
+      // Many commands that each start a member would leave the one that reads no processor time.
+      await (start?.withoutMember?.(() => this.#awaitOtherAttempt()) ?? this.#awaitOtherAttempt())
+    }
+    const last = askNotes.last()
     if (this.#isClosed || (last?.leftMs ?? 0) > (isAwaited ? 0 : AHEAD_MS)) return
     // Saved first, so that commands that are interrupted don't each open a connection.
-    if (isAwaited && last?.state !== "behind") askNotes.save("open")
-    const hasChanged = await hasStorageChanged?.()
-    if (hasChanged != null) askNotes.save(hasChanged ? "behind" : "done", began)
-    if (hasChanged === false) return
+    if (isAwaited) askNotes.save("open")
+    // Only a member can apply news that is already known.
+    const hasChanged = last?.state === "behind" ? null : await hasStorageChanged?.()
+    if (hasChanged === true) askNotes.save("behind", began)
+    if (hasChanged === false) return askNotes.ended(began)
     if (start === undefined || (await start.attempt())) await shared.askVoters()
+  }
+
+  async #awaitOtherAttempt(): Promise<void> {
+    const { askNotes, clock } = this.#parts
+    while (askNotes.last()?.state === "open" && !this.#isClosed) await pause(clock, POLL_MS)
   }
 }

@@ -10,7 +10,7 @@ import { promisify } from "node:util"
 
 import { beforeEach, describe, expect, test, vi } from "vitest"
 
-import { momentOf } from "../../../../src/core/refresh/ask-notes.ts"
+import { ASK_EVERY_MS, AskNotes, momentOf } from "../../../../src/core/refresh/ask-notes.ts"
 import type { Session, SessionOptions } from "../../../../src/index.ts"
 import { systemClock } from "../../../../src/io/machine/clock.ts"
 import { sqliteStorage } from "../../../../src/io/storage/sqlite.ts"
@@ -38,6 +38,13 @@ beforeEach(() => {
 function pause(profile: string): void {
   const now = momentOf(systemClock)
   profileAskNotes(profile).save("done", { ...now, wallMs: now.wallMs - 600_000 })
+}
+
+/** Notes a denial of ten minutes ago. */
+function deniedEarlier(profile: string): void {
+  const path = join(profile, "asked")
+  const denials = { count: 1, wallMs: Date.now() - 600_000 }
+  writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), denials }))
 }
 
 async function printed(profile: string, ...options: string[]): Promise<{ epoch: number }> {
@@ -96,6 +103,19 @@ describe("with a bucket", () => {
     expect(starts()).toBe(before)
   })
 
+  test("a command that waits for another's attempt postpones its member's start", async () => {
+    const { epoch, profile } = await withBucket()
+    const withoutMember = vi.spyOn(DeferredStart.prototype, "withoutMember")
+    const read = vi.spyOn(AskNotes.prototype, "last")
+    read.mockReturnValue({ state: "open", leftMs: 0, isHeld: false })
+    const waiting = epoch()
+
+    await expect.poll(() => withoutMember.mock.results[0]?.value).toBeInstanceOf(Promise)
+    profileAskNotes(profile).save("done")
+    read.mockRestore()
+    expect(await waiting).toBe(1)
+  })
+
   test("a changed object brings the new login, also to `quorate token`", async () => {
     const { epoch, profile, switchAccount } = await withBucket()
     // On a busy machine, a call may give up before the member has started.
@@ -108,16 +128,17 @@ describe("with a bucket", () => {
     await expect.poll(() => printed(profile)).toMatchObject({ epoch: 3 })
   })
 
-  test("after a denial, no process asks", async () => {
+  test("after a second denial, no process asks", async () => {
     const { bucket, epoch, profile } = await withBucket()
     bucket.keyId = "another"
+    deniedEarlier(profile)
 
     expect(await epoch()).toBe(1)
     pause(profile)
     expect(await epoch()).toBe(1)
 
     expect(bucket.methods).toEqual(["GET"])
-    expect(profileAskNotes(profile).last()?.leftMs).toBeGreaterThan(3_000_000)
+    expect(profileAskNotes(profile).last()?.leftMs).toBeGreaterThan(ASK_EVERY_MS)
     expect((await readStoredLogin(profile)).mustAsk).toBe(false)
   })
 })
@@ -144,7 +165,7 @@ exec sh -c "$last"
     return { ...pair, calls: () => readFileSync(calls!, "utf8"), fail }
   }
 
-  test("an outage or one silence counts for five minutes, and a silent agent for an hour", async () => {
+  test("an outage or one silence counts for five minutes, and a second silence for longer", async () => {
     const { calls, epoch, fail, profile } = await withGit()
     const before = starts()
     const last = () => profileAskNotes(profile).last()
@@ -157,9 +178,10 @@ exec sh -c "$last"
     fail("exec sleep 30")
     for (const isHeld of [false, true]) {
       pause(profile)
+      if (isHeld) deniedEarlier(profile)
       const session = await open({ profile, waitForMember: undefined })
       expect((await session.getToken()).epoch).toBe(1)
-      await expect.poll(() => readFileSync(join(profile, "asked"), "utf8")).toContain("wasSilent")
+      await expect.poll(() => readFileSync(join(profile, "asked"), "utf8")).toContain("denials")
       await expect.poll(last).toMatchObject({ state: "done", isHeld })
       await session.close()
     }
