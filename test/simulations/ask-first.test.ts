@@ -1,13 +1,14 @@
 // Invariant 14: a device asks the others before it uses a login that it hasn't checked lately.
 
-import { describe, expect, test } from "vitest"
+import { describe, expect, test, vi } from "vitest"
 
 import type { Device } from "../../cluster/simulate/availability/device.ts"
+import type { DevicesOptions } from "../../cluster/simulate/scenario/options.ts"
 import { HOUR_MS, Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { laptopBehind, UNAPPLIED_NEWS } from "../../cluster/simulate/unapplied-news.ts"
 import { IGNORE_ALL } from "../../cluster/simulate/world/watch.ts"
 import { SshSilence, StorageError } from "../../src/core/ports/witness-storage.ts"
-import type { Capability } from "../../src/core/refresh/types.ts"
+import { advise } from "../../src/core/status/advice.ts"
 import type { GetTokenOptions } from "../../src/session/contracts/types.ts"
 
 const MINUTE_MS = 60_000
@@ -18,11 +19,18 @@ async function household({
   hasStorageWitness = true,
   areApart = hasStorageWitness,
   invited = ["full"],
-}: { hasStorageWitness?: boolean; areApart?: boolean; invited?: readonly Capability[] } = {}) {
+  ...options
+}: Partial<DevicesOptions> & { areApart?: boolean } = {}) {
   const traffic = { messages: 0 }
   const watch = { ...IGNORE_ALL, message: () => void (traffic.messages += 1) }
   const lifetimeSeconds = 7 * 86_400
-  const home = await Scenario.withDevices({ invited, hasStorageWitness, lifetimeSeconds, watch })
+  const home = await Scenario.withDevices({
+    ...options,
+    invited,
+    hasStorageWitness,
+    lifetimeSeconds,
+    watch,
+  })
   const [desk, laptop] = [home.device(0), home.device(1)]
   if (areApart) laptop.place = "away"
   home.connect()
@@ -183,6 +191,62 @@ test("without a witness, the voter never waits, and the other device once", asyn
   expect((await call(laptop)).waitedMs).toBe(2_000)
   await home.runFor(4 * MINUTE_MS)
   expect((await call(laptop)).waitedMs).toBe(0)
+})
+
+describe("a device without a vote that reaches only the storage", () => {
+  async function third(options: Parameters<typeof household>[0] = {}) {
+    const all = await household({ ...options, invited: ["full", "full"] })
+    const device = all.home.device(2)
+    device.place = "elsewhere"
+    all.home.connect()
+    await all.home.runFor(PAUSE_MS)
+    return { ...all, device }
+  }
+
+  test.for([
+    { change: "another account", subject: "bob" },
+    { change: "a login without a subject", subject: null },
+    { change: "a logout", subject: undefined },
+    { change: "another account, if the server allows reuse", subject: "bob", policy: "multi-use" },
+  ] as const)("serves no token after $change, until a voter returns", async (one) => {
+    const { call, desk, device, home, restart } = await third(
+      "policy" in one ? { policy: { type: one.policy } } : {},
+    )
+    if (one.subject === undefined) await home.finish(desk.application.session.logout())
+    else await home.login(desk, { subject: one.subject })
+    await home.runFor(PAUSE_MS)
+
+    await expect(call(device)).rejects.toMatchObject({ problem: "no_vote" })
+    expect(device.status()).toMatchObject({ stage: "connecting", cause: "no_quorum" })
+    expect(advise(device.status()).steps[0]).toMatchObject({ type: "open" })
+
+    const { storage } = home.world
+    storage!.refusal = () => new StorageError("unreachable")
+    await restart(device)
+    await expect(call(device)).rejects.toMatchObject({ problem: "no_vote" })
+    const authorizes = vi.spyOn(home, "userAuthorizes")
+    await home.finish(device.application.session.ensureLogin({ progress: () => {} }))
+    expect(authorizes).not.toHaveBeenCalled()
+    expect(home.world.server.counts.refreshes).toBe(0)
+
+    storage!.refusal = () => null
+    if (one.subject === undefined) await home.login(desk)
+    device.place = desk.place
+    home.connect()
+    await home.runFor(MINUTE_MS)
+    expect((await call(device)).epoch).toBe(desk.status().epoch)
+  })
+
+  test("keeps its token after a refresh, and after a new login to the same account", async () => {
+    const { call, desk, device, home, storage } = await third()
+    await home.refresh(desk)
+    await home.login(desk)
+    await home.runFor(PAUSE_MS)
+    const { reads, writes } = storage.counts
+
+    expect((await call(device)).epoch).toBe(1)
+    expect(storage.counts).toMatchObject({ reads: reads + 1, writes })
+  })
 })
 
 const DENIALS = [

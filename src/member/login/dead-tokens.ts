@@ -1,7 +1,8 @@
 /**
  * An access token is dead once a caller has reported it as rejected, and the server has refused the
  * refresh permanently. Neither alone proves that: a 401 may be spurious, and an access token may
- * outlive its grant. A dead token counts as expired, so that no reader of a token serves it.
+ * outlive its grant. A token is also dead if its login has ended in a log that this member can't
+ * apply. A dead token counts as expired, so that no reader of a token serves it.
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
@@ -23,6 +24,8 @@ export interface DeadTokensOptions {
 
 /** The clocks of two processes may differ a little, in ms. */
 const MARGIN_MS = 1_000
+/** Saved beside the hashes of the tokens whose login has ended on other devices. */
+const ENDED = "ended"
 
 export class DeadTokens {
   readonly #options: DeadTokensOptions
@@ -63,6 +66,19 @@ export class DeadTokens {
     for (const hash of open) this.#reported.set(hash, true)
     this.#last = null
     this.#save()
+  }
+
+  /** The login of these tokens has ended on other devices. */
+  end(newest: CurrentToken | null): void {
+    if (newest === null || this.hasEnded(newest)) return
+    this.#reported.clear()
+    for (const key of [ENDED, ...this.#hashesOf(newest)]) this.#reported.set(key, true)
+    this.#last = null
+    this.#save()
+  }
+
+  hasEnded(newest: CurrentToken | null): boolean {
+    return newest !== null && this.#reported.has(ENDED) && this.#reported.has(this.#hashOf(newest))
   }
 
   /** A report is usually followed by a new token, so it is saved only if its process ends first. */
