@@ -9,11 +9,13 @@ import type { SimulationReport } from "./story/story.ts"
 /** A story with fewer steps is short, so this many runs take about a minute. */
 const RUNS_MAX = 150
 
+type Story = Pick<SimulationReport, "steps" | "violations">
+
 /** @param run runs the story with only these steps. */
-export async function shrink(
-  failing: SimulationReport,
-  run: (only: readonly number[]) => Promise<SimulationReport>,
-): Promise<SimulationReport> {
+export async function shrink<Report extends Story>(
+  failing: Report,
+  run: (only: readonly number[]) => Promise<Report>,
+): Promise<Report> {
   const kind = kindOf(failing)
   let smallest = failing
   let runs = 0
@@ -35,6 +37,6 @@ export async function shrink(
 }
 
 /** The first violation, without the members, versions and times that it names. */
-function kindOf({ violations: [first] }: SimulationReport): string | undefined {
+function kindOf({ violations: [first] }: Story): string | undefined {
   return first?.replaceAll(/\d+/g, "").split(/[:;(]/)[0]
 }

@@ -1,0 +1,78 @@
+/**
+ * A simulated process. It owns the timers and files that its code opens, so that a kill ends
+ * exactly those. All processes share one thread, and the virtual time of their surroundings.
+ */
+
+import { AsyncLocalStorage } from "node:async_hooks"
+
+import type { Machine, Surroundings } from "../surroundings.ts"
+
+const running = new AsyncLocalStorage<SimulatedProcess>()
+
+export class SimulatedProcess {
+  readonly machine: Machine
+  readonly around: Surroundings
+  /** What the system releases when the process ends. */
+  readonly resources: Set<() => void> = new Set()
+  /** Its refresh requests whose response isn't saved yet. */
+  openRefreshes = 0
+  readonly #ended = Promise.withResolvers<void>()
+  #isAlive = true
+  #isDying = false
+
+  constructor(machine: Machine, around: Surroundings) {
+    this.machine = machine
+    this.around = around
+  }
+
+  /** Undefined while a module is loaded, and in the story's own code. */
+  static get running(): SimulatedProcess | undefined {
+    return running.getStore()
+  }
+
+  /** @throws Error if no simulated process runs the calling code. */
+  static get current(): SimulatedProcess {
+    const process = running.getStore()
+    if (process === undefined) throw new Error("this code runs in no simulated process")
+    return process
+  }
+
+  get isAlive(): boolean {
+    return this.#isAlive
+  }
+
+  get ended(): Promise<void> {
+    return this.#ended.promise
+  }
+
+  run<T>(work: () => T): T {
+    return running.run(this, work)
+  }
+
+  /** @returns a function that cancels the timer. */
+  after(ms: number, fire: () => void): () => void {
+    const { scheduler } = this.around
+    return scheduler.schedule(scheduler.nowMs + ms, () => this.#isAlive && this.run(fire))
+  }
+
+  /** Never resolves if the process is killed meanwhile. */
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.after(ms, resolve))
+  }
+
+  /**
+   * A refresh worker would outlive the process and save its response. Here the process sends by
+   * itself, so the kill waits for that.
+   */
+  kill(): void {
+    if (!this.#isAlive) return
+    if (this.openRefreshes > 0) {
+      if (!this.#isDying) this.after(1, () => ((this.#isDying = false), this.kill()))
+      this.#isDying = true
+      return
+    }
+    this.#isAlive = false
+    for (const release of this.resources) release()
+    this.#ended.resolve()
+  }
+}
