@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest"
 
-import { ALL_TROUBLES, link } from "../../cluster/simulate/story/link.ts"
+import { ALL_TROUBLES, BYSTANDERS, link } from "../../cluster/simulate/story/link.ts"
 import { seededRandom } from "../../src/core/base/random.ts"
 
 const PLAIN = { trouble: null, step: 0, callMs: 1_000, confirms: false }
@@ -13,6 +13,27 @@ test.for([false, true])("one ticket links two computers (confirms: %s)", async (
   expect(tickets).toBe(1)
   expect(steps).toBeLessThan(confirms ? 30 : 24)
 })
+
+test.for(BYSTANDERS)("one ticket links a third computer (the second: %s)", async (bystander) => {
+  expect(await link(seededRandom(1), { ...PLAIN, bystander })).toMatchObject({ tickets: 1 })
+})
+
+test.for(ALL_TROUBLES)(
+  "a third computer is linked in the end, if this happens: %s",
+  { tags: ["long"] },
+  async (trouble) => {
+    const failures: string[] = []
+
+    for (const [at, step] of [7, 10, 13, 16, 19, 22].entries()) {
+      const bystander = BYSTANDERS[at % BYSTANDERS.length]
+      await link(seededRandom(1), { ...PLAIN, bystander, trouble, step }).catch((error: Error) =>
+        failures.push(`step ${step}: ${error.message}`),
+      )
+    }
+
+    expect(failures).toEqual([])
+  },
+)
 
 test.for(ALL_TROUBLES)(
   "they are linked in the end, whenever this happens: %s",

@@ -99,6 +99,13 @@ export function mayGetVote(status: AdviceStatus): boolean {
   return isThirdDevice(status) && mayRefresh(status) && served.length < STORAGE_DEVICES_MAX
 }
 
+/** True if a device that this one links through the storage would be a third or further voter. */
+export function invitationAddsVote(status: AdviceStatus): boolean {
+  const voters = status.members.filter((one) => isVoter(one) && isFull(one))
+  const mayGrant = !isThirdDevice(status) && voters.length < STORAGE_DEVICES_MAX
+  return status.storageWitness !== undefined && mayGrant && otherDevices(status).some(isFull)
+}
+
 export function storageProblemOf(status: AdviceStatus): string | null {
   const { members, storageWitness = "ok" } = status
   if (storageWitness === "ok" || storageWitness === "pending") return null

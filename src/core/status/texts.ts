@@ -79,6 +79,10 @@ export interface StageTexts {
   readonly discardWarning?: string
   /** Replaces it on a device that its storage witness no longer serves. */
   readonly rejoinWarning?: string
+  /** For the user to confirm if an invitation has `addsVote`. */
+  readonly inviteWarning?: string
+  /** The advice of `completed()` if the new device hasn't started. */
+  readonly unfinishedJoin?: string
   /** The text of the error if a join has failed, and the ticket names a storage. */
   readonly ticketStorage?: string
   /** The label of the action `join` that uses that storage. */

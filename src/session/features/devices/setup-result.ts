@@ -4,20 +4,35 @@ import { publicKeyFromMemberId } from "../../../core/refresh/state/member-id.ts"
 import { statusOfNewcomer, whenAlone } from "../../../core/status/alone.ts"
 import { adviceOf } from "../../../core/status/describe.ts"
 import { describeRemoval } from "../../../core/status/describe-actions.ts"
+import { fill } from "../../../core/status/fill.ts"
 import { type OwnTexts, stageTexts } from "../../../core/status/texts.ts"
-import type { ClusterStatus, InvitationEnd, Joiner } from "../../contracts/types.ts"
+import type { ClusterStatus, InvitationEnd, Joiner, MemberStatus } from "../../contracts/types.ts"
 
 /** @param status the inviter's. */
+export function hasConnected(status: ClusterStatus, joiner: Joiner): boolean {
+  const member = memberOf(status, joiner)
+  return member !== undefined && member.neverMet !== true
+}
+
+/**
+ * @param status the inviter's.
+ * @param facts.hasStarted false if the device may have been ended before it saved its admission.
+ */
 export function setupResult(
   status: ClusterStatus,
   joiner: Joiner,
-  refreshesWithoutQuorum: boolean,
+  {
+    hasStarted,
+    refreshesWithoutQuorum,
+  }: { readonly hasStarted: boolean; readonly refreshesWithoutQuorum: boolean },
   texts?: OwnTexts,
 ): InvitationEnd {
-  const member = status.members.find(
-    ({ id }) => `did:key:${publicKeyFromMemberId(id)}` === joiner.did,
-  )
+  const member = memberOf(status, joiner)
   if (member === undefined) return { type: "joined", joiner, worksAlone: false }
+  if (!hasStarted) {
+    const text = fill(stageTexts("en", texts).unfinishedJoin, { device: member.name })
+    return { type: "joined", joiner, worksAlone: false, advice: { code: "finish-join", text } }
+  }
   const there = statusOfNewcomer(status, member.id)
   const { getsTokens, precautions } = whenAlone(there, {
     lacksFallback: !refreshesWithoutQuorum,
@@ -31,4 +46,8 @@ export function setupResult(
   if (first.type !== "remove-replaced") return { ...result, advice }
   const removal = describeRemoval(first.ids, status, stageTexts("en", texts))
   return { ...result, advice: { ...advice, actions: [{ ...removal, unprompted: true }] } }
+}
+
+function memberOf({ members }: ClusterStatus, { did }: Joiner): MemberStatus | undefined {
+  return members.find(({ id }) => `did:key:${publicKeyFromMemberId(id)}` === did)
 }

@@ -28,6 +28,8 @@ export function addDeviceCommands(program: Command, context: () => Context): voi
       "--witness",
       "add a witness, which votes but can't decrypt tokens; for a machine that is always on",
     )
+    .option("--vote", "let a third or further computer join through the storage, and vote")
+    .option("--no-vote", "don't ask; such a computer has to connect directly")
     .option("--code", "print a short code instead, to read aloud; a wrong guess invalidates it")
     .option(
       "--dial <address>",
@@ -90,10 +92,10 @@ Example:
   quorate join --listen 4001 -`
 
 const WITNESS_EXAMPLE = `
-A second device that joins afterwards gets the URL with its ticket. On any other device, run it with the same URL.
+A device that joins afterwards gets the URL with its ticket. On any other device, run it with the same URL.
 The storage holds one encrypted object and never sees a token. git must work without a prompt.
 A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, which are saved encrypted. Run it again to replace them.
-A third device needs --vote, or your answer at a terminal. Up to seven can vote; without the storage, a quorum then needs all of them.
+A third device that has no vote needs --vote, or your answer at a terminal. Up to seven can vote; without the storage, a quorum then needs all of them.
 \`quorate remove storage\` removes the witness.
 
 Example:

@@ -46,7 +46,7 @@ async function confirmedUrl(
     output.note(`connecting directly. To join through the storage ${suggested}, add --yes`)
     return undefined
   }
-  const question = `The other device uses the storage ${suggested}\nIf that is yours, press Enter. Otherwise type its URL on this device, or "no" to connect directly:`
+  const question = `The other device uses the storage ${suggested}\nA computer that joins through it gets a vote: while the storage is unavailable, a refresh needs all voting devices.\nIf that is yours, press Enter. Otherwise type its URL on this device, or "no" to connect directly:`
   const typed = (await answeredOrNull(question, signal)) ?? "no"
   if (/^no?$/i.test(typed)) return undefined
   return /^(?:y|yes)?$/i.test(typed) ? suggested : typed

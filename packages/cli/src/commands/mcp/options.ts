@@ -113,6 +113,7 @@ function addLogins(mcp: Command, context: () => Context): void {
   )
     .addOption(ACCOUNT)
     .option("--listen <address>", "address to listen on", collectRepeatedOption)
+    .option("--vote", "let a third or further computer join through the storage, and vote")
   takeRemoteOptions(
     addFor(
       "join",
