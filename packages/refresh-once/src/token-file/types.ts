@@ -8,8 +8,8 @@
 export interface TokenFields {
   /**
    * The object that holds the tokens, as a JSON Pointer such as `/profiles/default` or
-   * `/accounts/0`. A time in its parent also counts and is renewed, unless the parent has a token
-   * or another login.
+   * `/accounts/0`. A time in its parent also counts and is renewed if it is clearly the token's, or
+   * if `expiresAt` names it.
    *
    * @defaultValue the whole file
    */
