@@ -21,7 +21,7 @@ import { installed } from "./registry.ts"
 const root = mkdtempSync(join(tmpdir(), "quorate-servers-"))
 let isInstalled = false
 beforeAll(async () => {
-  isInstalled = installed(root, "bun@1.5.0", "deno@2.9.10", "hono")
+  isInstalled = installed(root, "bun@1.5.0", "deno@2.9.10", "hono", "elysia")
   const files = { ...(await builtModules("index")), "package.json": '{ "type": "module" }' }
   for (const [name, code] of Object.entries(files)) writeFileSync(join(root, name), code)
   return () => removeFolder(root)
@@ -32,8 +32,9 @@ const START = `import process from "node:process"
   import { refreshOnce } from "./index.js"
   const [url, client_id, refresh_token] = process.argv.slice(2)
   const body = new URLSearchParams({ grant_type: "refresh_token", client_id, refresh_token })
-  const once = refreshOnce({ sender: false })
-  const refresh = () => once(url, { method: "POST", body }).then(({ status }) => String(status), ({ cause }) => cause.code)
+  let options = { sender: false }, once
+  // The first call is made inside a handler, when the server is running already.
+  const refresh = () => (once ??= refreshOnce(options))(url, { method: "POST", body }).then(({ status }) => String(status), ({ cause }) => cause.code)
   const handle = async () => new Response(await refresh())
   const app = new Hono().get("/", handle)
   const at = { port: 0, hostname: "127.0.0.1", onListen() {} }`
@@ -50,23 +51,27 @@ describe.runIf(isPosix).each([
     runtime: "Bun",
     pattern: "@oven/bun-*/bin/bun",
     words: [],
+    imports: 'import { serve } from "bun"; import { Elysia } from "elysia"',
     servers: [
       "Bun.serve({ ...at, fetch: app.fetch })",
       'Bun.serve({ ...at, routes: { "/": { GET: handle } } })',
+      "serve({ ...at, fetch: handle })",
+      'new Elysia().get("/", handle).listen(at).server',
     ],
   },
   {
     runtime: "Deno",
     pattern: "@deno/*/deno",
     words: ["run", "-A"],
+    imports: "",
     servers: ["Deno.serve(at, app.fetch).addr", "Deno.serve({ ...at, handler: handle }).addr"],
   },
-])("$runtime", ({ pattern, servers, words }) => {
+])("$runtime", ({ imports, pattern, servers, words }) => {
   async function started(program: string, knobs = {}) {
     const { as, rotated } = await watchedServer(knobs)
     onTestFinished(() => as.close())
     const [executable = ""] = globSync(join(root, "node_modules", pattern))
-    writeFileSync(join(root, "main.js"), `${START}\n${program}`)
+    writeFileSync(join(root, "main.js"), `${imports}\n${START}\n${program}`)
     const args = ["main.js", as.tokenEndpoint, as.clientId, (await as.mint()).refresh_token]
     const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" }
     const run = () => spawn(executable, [...words, ...args], { cwd: root, env, stdio: "pipe" })
@@ -78,6 +83,14 @@ describe.runIf(isPosix).each([
     const { run } = await started(`const { port } = ${server}\n${VISITS}`)
 
     expect(await text(run().stdout)).toBe(`200 ${REFUSED} 200 ${REFUSED}\n`)
+  })
+
+  test("a program that names its folder is served as if it had no server", async ({ skip }) => {
+    skip(!isInstalled, "the npm registry is not reached")
+    const folder = `options.folder = ${JSON.stringify(join(root, crypto.randomUUID()))}`
+    const { run } = await started(`${folder}\nconst { port } = ${servers[0]}\n${VISITS}`)
+
+    expect(await text(run().stdout)).toBe("200 200 200 200\n")
   })
 
   test("the application's own handler keeps the decision", async ({ skip }) => {
@@ -97,14 +110,20 @@ describe.runIf(isPosix).each([
   test.for(["SIGINT", "SIGTERM"] as const)("%s loses no login", async (signal, { skip }) => {
     skip(!isInstalled, "the npm registry is not reached")
     const knobs = { delayAfterCommitMs: Infinity }
-    const { as, rotated, run } = await started("console.log(await refresh())", knobs)
+    const program = `const off = process.off
+      process.off = (...args) => (console.log("noticed"), off.apply(process, args))
+      console.log(await refresh())`
+    const { as, rotated, run } = await started(program, knobs)
     const first = run()
     await rotated(1)
 
     first.kill(signal)
+    // Deno passes a signal on from another thread, so the response could overtake it.
+    await once(first.stdout, "data")
     as.knobs.delayAfterCommitMs = 0
 
     expect(await once(first, "exit")).toEqual([null, signal])
-    expect([await text(run().stdout), as.counters().posts]).toEqual(["200\n", 1])
+    expect(await text(run().stdout)).toMatch(/^200$/m)
+    expect(as.counters().posts).toBe(1)
   })
 })

@@ -25,6 +25,7 @@ interface Connection {
 interface NativeServer {
   readonly port?: number
   readonly finished?: Promise<void>
+  readonly reload?: Serve
 }
 
 type Serve = (...args: unknown[]) => NativeServer
@@ -43,7 +44,13 @@ export function wrapNativeServers(around: Around): void {
     let isFinished = false
     const isListening = (): boolean => !isFinished && server.port !== 0
     const wrap = (handlers: unknown): unknown => wrapHandlers(handlers, around, isListening)
-    const server = serve(...args.map((arg) => wrapArgument(arg, wrap)))
+    const wrapAll = (given: unknown[]): unknown[] => given.map((one) => wrapArgument(one, wrap))
+    const server = serve(...wrapAll(args))
+    // Bun's `reload` replaces the handlers. Elysia calls it in every `listen`.
+    const reload = server.reload?.bind(server)
+    const value: Serve | undefined = reload && ((...given) => reload(...wrapAll(given)))
+    if (value)
+      Reflect.defineProperty(server, "reload", { value, configurable: true, writable: true })
     server.finished?.then(() => (isFinished = true)).catch(() => {})
     return server
   }
