@@ -1,6 +1,7 @@
 /**
  * Runs the program of `quorate set notify` when the login needs a person. The profile's file
- * `notify` has the program with its first arguments, and `notified` the last occurrence.
+ * `notify` has the program with its first arguments, and `notified` the last occurrence
+ * for which the program hasn't failed.
  */
 
 import { spawn } from "node:child_process"
@@ -19,6 +20,10 @@ import { shownWord } from "./usage.ts"
 
 /** A member that catches up passes through old states, so a need has to last this long, in ms. */
 const SETTLE_MS = 2_000
+/** The pauses after failures. A service may start long before the desktop that shows the text. */
+const RETRY_MS = [1, 5, 25, 125].map((minutes) => minutes * 60_000)
+/** Any other signal comes from the user or the system, and the text may have been seen. */
+const CRASHES: ReadonlySet<unknown> = new Set(["SIGABRT", "SIGBUS", "SIGILL", "SIGSEGV", "SIGTRAP"])
 
 /**
  * Saves the command with the program's full path, because a service has another `PATH`.
@@ -42,10 +47,18 @@ export function saveNotifyCommand(
 
 function findProgram(name: string): string {
   const folders = name === basename(name) ? (process.env["PATH"] ?? "").split(delimiter) : [""]
+  // On Windows every file counts as executable, but only these start without a shell.
+  const isWindows = process.platform === "win32"
+  const own = isWindows && !/\.(?:com|exe)$/i.test(name) ? `${name}.com` : name
   const found = folders
-    .flatMap((folder) => [resolve(folder, name), resolve(folder, `${name}.exe`)])
+    .flatMap((folder) => [resolve(folder, own), resolve(folder, `${name}.exe`)])
     .find((path) => tryOrNull(() => (accessSync(path, constants.X_OK), statSync(path).isFile())))
   if (found !== undefined) return found
+  if (isWindows)
+    throw cliUsageError(
+      `there is no .exe or .com program called ${shownWord(name)}`,
+      "no shell runs it, so give each argument as a word of its own, after --. Put a script's interpreter first, as in `-- powershell -File PATH` or `-- node PATH`",
+    )
   throw cliUsageError(
     `there is no program called ${shownWord(name)}`,
     "no shell runs it, so give the program and each of its arguments as a word of its own, after --",
@@ -61,17 +74,30 @@ export function notifyWhenNeeded(
   const record = join(profile, "notified")
   let timer: NodeJS.Timeout | undefined
   // The record can't be written to a full disk, which is one of the causes.
-  let told: string | null = null
+  let told: { readonly occurrence: string; failures: number; isDue: boolean } | undefined
+  let retry: NodeJS.Timeout | undefined
+  let isStopped = false
   const notify = (): void => {
     const status = session.status()
     const { needsUser, text, title } = describeStage(status)
     const occurrence = `${earlierClusters(profile)} ${occurrenceOf(status)}`
-    if (!needsUser || occurrence === told || occurrence === textOf(record)) return
-    const command = parseJson(textOf(join(profile, "notify")))
+    if (!needsUser) return
+    if (told?.occurrence !== occurrence)
+      told = { occurrence, failures: 0, isDue: occurrence !== textOf(record) }
+    const attempt = told
+    const command = attempt.isDue && parseJson(textOf(join(profile, "notify")))
     if (!Array.isArray(command)) return
-    told = occurrence
+    attempt.isDue = false
+    clearTimeout(retry)
+    // Not after the program, because this process may end while a dialog is still open.
     tryOrNull(() => writeDurably(record, occurrence))
-    start([...command.map(String), title, text], note)
+    start([...command.map(String), title, text], (why) => {
+      note(`the command of \`quorate set notify\` failed: ${why}`)
+      if (textOf(record) === occurrence) tryOrNull(() => removeFile(record))
+      const pauseMs = RETRY_MS[attempt.failures++]
+      if (pauseMs === undefined || attempt !== told || isStopped) return
+      retry = setTimeout(() => ((attempt.isDue = true), notify()), pauseMs)
+    })
   }
   const look = (): void => {
     if (!describeStage(session.status()).needsUser) {
@@ -81,7 +107,12 @@ export function notifyWhenNeeded(
   }
   const unsubscribe = session.subscribe(({ type }) => type === "status" && look())
   look()
-  return () => (unsubscribe(), clearTimeout(timer))
+  return () => {
+    isStopped = true
+    unsubscribe()
+    clearTimeout(timer)
+    clearTimeout(retry)
+  }
 }
 
 /**
@@ -98,12 +129,13 @@ function textOf(path: string): string {
 }
 
 /** Doesn't wait, because the program may show a dialog until the user closes it. */
-function start([program = "", ...args]: readonly string[], note: (text: string) => void): void {
-  const failed = (why: string): void => note(`the command of \`quorate set notify\` failed: ${why}`)
+function start([program = "", ...args]: readonly string[], failed: (why: string) => void): void {
   try {
     spawn(program, args, { stdio: "ignore", windowsHide: true })
       .on("error", ({ message }) => failed(message))
-      .on("exit", (code) => code && failed(`exit code ${code}`))
+      .on("exit", (code, signal) => {
+        if (code || CRASHES.has(signal)) failed(signal ?? `exit code ${code}`)
+      })
       .unref()
   } catch (error) {
     failed(describeFailure(error).message)
