@@ -4,6 +4,7 @@
  * code, so no text repeats any part of it.
  */
 
+import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { isatty } from "node:tty"
 
@@ -20,11 +21,28 @@ export function canReadPaste(): boolean {
   return isInteractive() && !isBackgroundJob()
 }
 
-/** The system stops a background job that reads its terminal. See proc_pid_stat(5). */
+/** The system stops a background job that reads its terminal. */
 function isBackgroundJob(): boolean {
-  const stat = isatty(0) ? tryOrNull(() => readFileSync("/proc/self/stat", "utf8")) : null
-  const [, , group, , , foreground = "-1"] = stat?.slice(stat.lastIndexOf(")") + 2).split(" ") ?? []
-  return foreground !== "-1" && foreground !== group
+  if (!isatty(0) || process.platform === "win32") return false
+  const [own, foreground] = tryOrNull(groupsFromProc) ?? tryOrNull(groupsFromPs) ?? []
+  return Number(foreground) > 0 && foreground !== own
+}
+
+/** This process's group, and the one in the foreground of its terminal. */
+type Groups = readonly (string | undefined)[]
+
+/** See proc_pid_stat(5). A container may have no `ps`. */
+function groupsFromProc(): Groups {
+  const stat = readFileSync("/proc/self/stat", "utf8")
+  const [, , own, , , foreground] = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
+  return [own, foreground]
+}
+
+/** macOS has no `/proc`. */
+function groupsFromPs(): Groups {
+  const args = ["-o", "pgid=", "-o", "tpgid=", "-p", String(process.pid)]
+  const options = { encoding: "utf8", stdio: "pipe", timeout: 5_000 } as const
+  return execFileSync("/bin/ps", args, options).trim().split(/\s+/)
 }
 
 const PASTE = "Copy the address from the browser's address bar, paste it here and press Enter"
