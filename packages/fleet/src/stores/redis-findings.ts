@@ -37,11 +37,17 @@ export function redisFindings(info: string | null, replicas: Replication): reado
   })
 }
 
+/** True if Redis may evict a key that has no expiry. `eviction` is Dragonfly's cache mode. */
+export function evictsAnyKey(policy: string): boolean {
+  return policy.startsWith("allkeys-") || policy === "eviction"
+}
+
 function eviction(policy: string, bytesMax: number): Verdict {
-  if (!policy.startsWith("allkeys-")) return [`Redis never evicts a login (${policy})`]
+  if (!evictsAnyKey(policy)) return [`Redis never evicts a login (${policy})`]
   const when =
     bytesMax > 0 ? `above ${Math.round(bytesMax / 1_048_576)} MiB` : "once it has a memory limit"
-  const hint = "set maxmemory-policy to noeviction, or use a separate Redis"
+  const hint =
+    "set maxmemory-policy to noeviction (in Dragonfly, turn off cache_mode), or use a separate Redis"
   return [`Redis may evict any login ${when} (${policy})`, hint]
 }
 

@@ -41,6 +41,17 @@ test("replicas that Redis lists without a port are reported as unknown, with the
   expect(finding(1)).toMatchObject({ detail: expect.stringContaining("waits for all 1") })
 })
 
+test.for([
+  ["eviction", false],
+  ["noeviction", true],
+] as const)("Dragonfly's policy %s is sound: %s", ([policy, isSound]) => {
+  const info = `maxmemory:1073741824\r\nmaxmemory_policy:${policy}\r\n`
+
+  const [eviction] = redisFindings(info, { canWait: true, option: null, wanted: 0 })
+
+  expect(eviction).toMatchObject({ name: "eviction", isSound })
+})
+
 test("a PostgreSQL that has just woken from sleep is reported, and one that was started normally is not", () => {
   const row = { fsync: "on", commits: "on", synchronous: "", standbys: 0, recent: true }
 
