@@ -4,7 +4,8 @@
  */
 
 import { tryOrNull } from "../../core/base/errors.ts"
-import type { StorageProtocol } from "../../core/ports/witness-storage.ts"
+import { StorageError, type StorageProtocol } from "../../core/ports/witness-storage.ts"
+import { hasUnencodedCredentials, proxyOf } from "../http/proxy.ts"
 import { isLocalPath } from "./local-path.ts"
 import type { GitResult } from "./run-git.ts"
 
@@ -12,6 +13,8 @@ type Settings = Readonly<Record<string, string>>
 
 /** git has wanted credentials and got none. `credential.interactive=never` has its own words. */
 const NO_PASSWORD = /could not read (?:Username|Password)|unable to get password/
+const UNENCODED_PROXY =
+  "the user name or password in HTTPS_PROXY needs percent-encoding, such as %23 for # and %2F for /"
 
 export class GitRemote {
   /** The URL without a user name that may be a token. */
@@ -52,6 +55,9 @@ export class GitRemote {
     env: NodeJS.ProcessEnv,
     run: (address: string, env: NodeJS.ProcessEnv) => Promise<GitResult>,
   ): Promise<GitResult> {
+    // git would print the password's beginning, or connect to the user name as if it were a host.
+    if (hasUnencodedCredentials(proxyOf(this.address, env) ?? ""))
+      throw new StorageError("git_failed", UNENCODED_PROXY)
     for (let index = this.#first; ; index += 1) {
       const way = this.#ways[index]
       const result = await run(this.address, way === undefined ? env : withSettings(env, way))

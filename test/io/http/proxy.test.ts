@@ -16,6 +16,7 @@ import { reasonOf } from "../../../src/core/status/describe.ts"
 import { sendExchange } from "../../../src/io/oauth/exchange.ts"
 import { proxyOf as ask } from "../../../src/io/http/proxy.ts"
 import { tunnelThrough } from "../../../src/io/http/connection.ts"
+import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { directFetch } from "../../../packages/refresh-once/src/sender/direct-fetch.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
 import { type RawServer, reply, secureServer } from "../oauth/misbehaving.ts"
@@ -196,6 +197,24 @@ test.each([
   expect(exchange.failure).toEqual({ phase: "connect", code })
   expect(reasonOf("connecting", code)).toMatch(/proxy/)
 })
+
+test.each(["#", "/", "?", "\\", "/@"])(
+  "with a raw %s in the proxy's password, nothing goes to the host that it resembles",
+  async (character) => {
+    const { asked, url } = await proxy(() => "")
+    const { host } = new URL(url)
+    const through = `http://${host}${character}rest@127.0.0.1:1`
+    const options = { claim: () => true, proxy: through }
+    const env = { ...process.env, https_proxy: through, no_proxy: "", NO_PROXY: "" }
+    const git = gitStorage("https://git.example/a", "a", () => AbortSignal.timeout(60_000), { env })
+
+    const { failure } = await sendExchange(post("https://as.example/token"), options)
+
+    expect(failure?.code).toBe("PROXY_INVALID")
+    await expect(git.read()).rejects.toThrow("needs percent-encoding")
+    expect(asked).toEqual([])
+  },
+)
 
 test("a proxy whose name can't be resolved is named as the fault", async () => {
   const error = Object.assign(new Error("no DNS"), { code: "EAI_AGAIN" })
