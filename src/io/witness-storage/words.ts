@@ -7,7 +7,7 @@ import { withoutSecrets } from "../../core/base/without-secrets.ts"
 const LENGTH_MAX = 300
 /** What git and ssh print whatever the cause is, and a host's frame around its message. */
 const NOISE =
-  /^(?:[=\-*@\s]*$|To |Done$|hint:|debug\d:|Warning: Permanently added|\*\* (?:WARNING: connection is not using a post-quantum|This session may be vulnerable|The server may need to be upgraded)|error: failed to push|fatal: (?:Could not read from remote|early EOF|the remote end hung up)|\S+: unexpected disconnect|Please make sure you have|and the repository exists)/
+  /^(?:[=\-*@\s]*$|To |Done$|hint:|debug\d:|Warning: Permanently added|\*\* (?:WARNING: connection is not using a post-quantum|This session may be vulnerable|The server may need to be upgraded)|error:$|error: failed to push|fatal: (?:Could not read from remote|early EOF|the remote end hung up)|\S+: unexpected disconnect|Please make sure you have|and the repository exists)/
 
 /** True for a line of git's output that says nothing about a failure. */
 export function isNoise(line: string): boolean {

@@ -13,6 +13,11 @@ import { describe, expect, onTestFinished, test, vi } from "vitest"
 
 import { gitOverSsh, hasSshServer } from "../../../cluster/git-over-ssh.ts"
 import { selfSigned } from "../../../packages/gateway/test/certificate.ts"
+import {
+  describeStorageProblem,
+  STORAGE_EN,
+  STORAGE_ZH,
+} from "../../../src/core/status/storage-texts.ts"
 import { gitStorage } from "../../../src/io/witness-storage/git.ts"
 import { RateLimitError } from "../../../src/io/witness-storage/rate-limit.ts"
 import { SshSockets } from "../../../src/io/witness-storage/ssh-sockets.ts"
@@ -183,6 +188,25 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
       detail: expect.stringMatching(/^SSH: [^*]+ Permission denied \(publickey\)\.$/),
     })
     expect(server.connections).toBe(1)
+  })
+
+  test("if the agent has too many keys, the fix names the option that helps", async () => {
+    const { folder, server } = await host()
+    const env = { SSH_AUTH_SOCK: join(folder, "agent"), GIT_SSH_COMMAND: server.command }
+    const agent = spawn("ssh-agent", ["-D", "-a", env.SSH_AUTH_SOCK])
+    onTestFinished(() => void agent.kill())
+    await once(agent.stdout, "data")
+    const keys = Array.from({ length: 6 }, (_, at) => join(folder, `other-${at}`))
+    for (const key of keys) execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key])
+    execFileSync("ssh-add", keys, { env: { ...process.env, ...env }, stdio: "ignore" })
+    const { storage } = open(server.url, folder, env)
+
+    const { detail, problem } = await storage.read().catch((error) => error)
+
+    for (const texts of [STORAGE_EN, STORAGE_ZH])
+      expect(describeStorageProblem(problem, texts, detail)[1]).toContain("`IdentitiesOnly yes`")
+    appendFileSync(server.config, "IdentitiesOnly yes\n")
+    expect(await storage.read()).toBeNull()
   })
 
   test("the user's shared connection is used while it is open, if a new one is denied", async () => {

@@ -39,6 +39,9 @@ const POST_QUANTUM_WARNING = `** WARNING: connection is not using a post-quantum
 
 const never = (): AbortSignal => new AbortController().signal
 
+const failureAfter = (stderr: string) =>
+  gitError({ isOk: false, stderr, stdout: Buffer.alloc(0) }, [])
+
 function directory(): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-storage-"))
   onTestFinished(() => {
@@ -128,6 +131,7 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     ["Connection closed by 127.0.0.1 port 22", "unreachable"],
     ["ERROR: Your SSH key has expired.", "denied"],
     ["ERROR: The project you were looking for could not be found.", "not_found"],
+    ["error: Cannot find repository: ada/privat", "not_found"],
     ["ERROR: This repository is archived.", "refused"],
     ["Gitea: Deploy Key: 1:laptop is not authorized to write to ada/private.", "denied"],
     ["ERROR: This deploy key does not have write access to this project.", "denied"],
@@ -200,6 +204,45 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
 
     for (const fix of fixes) expect(fix).toContain("chmod 600")
     expect(fixes[0]).not.toContain("write access")
+  })
+
+  test.for([
+    [
+      "ERROR: The `acme' organization has enabled or enforced SAML SSO. To access",
+      "this repository, you must use the HTTPS remote with a personal access token",
+      "or SSH with an SSH key and passphrase",
+      "that has been authorized for this organization. Visit",
+      "https://docs.example.com/saml-single-sign-on/ for more information.",
+    ],
+    [
+      "remote: The 'acme' organization has enabled or enforced SAML SSO.",
+      "remote: To access this repository, visit https://example.com/sso?request=1 and try again.",
+      "fatal: unable to access 'https://example.com/acme/private/': The requested URL returned error: 403",
+    ],
+    ["remote: ERROR: Cannot find valid SSO session. Please login via your group's SSO"],
+  ])("a demand for single sign-on is a denial with its own fix (%#)", (lines) => {
+    const { detail, problem } = failureAfter(lines.join("\n"))
+
+    expect(problem).toBe("denied")
+    for (const texts of [STORAGE_EN, STORAGE_ZH])
+      expect(describeStorageProblem(problem, texts, detail)[1]).toContain("SSO")
+  })
+
+  test.for([
+    ["SEC_E_UNTRUSTED_ROOT (0x80090325) - 证书链是由不受信任的颁发机构颁发的。", "git_failed"],
+    ["SNI or certificate check failed: SEC_E_WRONG_PRINCIPAL (0x80090322)", "git_failed"],
+    ["next InitializeSecurityContext failed: SEC_E_CERT_EXPIRED (0x80090328)", "git_failed"],
+    ["next InitializeSecurityContext failed: CRYPT_E_REVOKED (0x80092010)", "git_failed"],
+    ["next InitializeSecurityContext failed: Unknown error (0x80092012)", "git_failed"],
+    ["failed to receive handshake, SSL/TLS connection failed", "unreachable"],
+  ])("Schannel's %j is the problem %s", ([said, problem]) => {
+    const stderr = `fatal: unable to access 'https://example.com/private.git/': schannel: ${said}`
+    expect(failureAfter(stderr).problem).toBe(problem)
+  })
+
+  test("Gitea's frame around its message isn't quoted", () => {
+    const said = "error: Cannot find repository: ada/privat"
+    expect(failureAfter(`error:\n${said}\nerror:\n`).detail).toBe(said)
   })
 
   test.runIf(isPosix)("an ignored key isn't blamed if the host has accepted another", async () => {
@@ -475,7 +518,7 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     ["fatal: write error: No space left on device", "disk_full"],
     ["remote: fatal: write error: No space left on device", "refused"],
   ] as const)("%j is the problem %s", ([stderr, problem]) => {
-    expect(gitError({ isOk: false, stderr, stdout: Buffer.alloc(0) }, []).problem).toBe(problem)
+    expect(failureAfter(stderr).problem).toBe(problem)
   })
 
   test("a failure of this machine isn't blamed on the storage", async () => {
@@ -504,8 +547,7 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
   // With quadratic time, this would exceed the test's timeout.
   test.for(["repository ", "project "])("two megabytes of %j are read at once", (word) => {
     const stderr = word.repeat(2_000_000 / word.length)
-    const error = gitError({ isOk: false, stderr, stdout: Buffer.alloc(0) }, [])
-    expect(error.problem).toBe("git_failed")
+    expect(failureAfter(stderr).problem).toBe("git_failed")
   })
 
   test("without git, the error says so", async () => {
