@@ -133,7 +133,7 @@ export type Cause =
   /** An error code of the server (RFC 6749 §5.2) that quorate knows. */
   | { readonly type: "server-error"; readonly kind: RefusalKind }
   | { readonly type: "certificate"; readonly problem: CertificateProblem }
-  /** An error code of the operating system, such as `ECONNREFUSED`. */
+  /** An error code of the operating system or of `fetch`, such as `ECONNREFUSED`. */
   | { readonly type: "system-error" }
   | { readonly type: "unknown" }
 
@@ -150,6 +150,9 @@ const CERTIFICATES: readonly (readonly [codes: RegExp, problem: CertificateProbl
   [/^(?:CERT|ERR_(?:TLS|SSL)|EPROTO)/, "insecure"],
 ]
 const SYSTEM_ERROR = /^E[A-Z]+(?:_[A-Z]+)*$/
+/** The codes of Node's and Bun's `fetch` for a connection that is silent or breaks. */
+const FETCH_ERROR =
+  /^(?:UND_ERR_(?:SOCKET|INFO|RES_|[A-Z]+_TIMEOUT)|ERR_HTTP2_(?:STREAM|SESSION|GOAWAY)|Connection(?:Closed|Refused)|FailedToOpenSocket)/
 
 /** Marks a failure in a status as local to another device, as in `http_407_elsewhere`. */
 export const ELSEWHERE = "_elsewhere"
@@ -173,7 +176,7 @@ export function parseCause(given: CauseCode): Cause {
   if (kind !== null) return { type: "server-error", kind }
   const problem = CERTIFICATES.find(([codes]) => codes.test(code))?.[1]
   if (problem !== undefined) return { type: "certificate", problem }
-  return { type: SYSTEM_ERROR.test(code) ? "system-error" : "unknown" }
+  return { type: SYSTEM_ERROR.test(code) || FETCH_ERROR.test(code) ? "system-error" : "unknown" }
 }
 
 /** True for an HTTP status, and for an error code of the server that quorate knows. */
