@@ -4,11 +4,12 @@
  */
 
 import { spawnSync } from "node:child_process"
-import { mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { mkdtempSync, readdirSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { tryOrNull } from "../../core/base/errors.ts"
+import { removeTree } from "../files/remove.ts"
 import { packageVersion } from "../package/version.ts"
 import { shellWord } from "./git-remote.ts"
 import { SCRATCH_PREFIX } from "./scratch-repository.ts"
@@ -119,7 +120,7 @@ export class SshSockets {
   #remove(connection: Connection): void {
     this.#connections.delete(connection)
     if (this.#connections.size === 0) process.off("exit", this.close)
-    tryOrNull(() => rmSync(connection.folder, { force: true, recursive: true }))
+    tryOrNull(() => removeTree(connection.folder))
   }
 }
 
