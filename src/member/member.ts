@@ -217,7 +217,7 @@ export class Member {
   removed(): void {
     this.#stopUnits()
     // Every process of the profile deletes the standby login as soon as it sees the new status.
-    if (this.membership.trust.isLeaving) tryOrNull(() => this.context.spareStandbyGrant?.())
+    if (this.membership.gracefulLeave.hasLeft) tryOrNull(() => this.context.spareStandbyGrant?.())
     // No snapshot follows, and a response in the journal keeps the profile from joining again. This
     // comes first, because the search for final results also applies uncommitted entries.
     tryOrNull(() => this.login.loginRunner.journalCleanup.forgetHistory())

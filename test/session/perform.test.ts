@@ -106,7 +106,10 @@ async function holderGone(): Promise<Apart> {
   return apart
 }
 
-const SCENES: Readonly<Record<StageAction["type"], () => Promise<Scene>>> = {
+/** `test/simulations/sign-out.test.ts` has the remaining type. */
+type Remedy = Exclude<StageAction["type"], "sign-out">
+
+const SCENES: Readonly<Record<Remedy, () => Promise<Scene>>> = {
   async login() {
     const { session } = await newDevice()
     return { session, options: IN_BROWSER, hasWorked: () => session.status().stage === "ready" }
@@ -150,7 +153,7 @@ const SCENES: Readonly<Record<StageAction["type"], () => Promise<Scene>>> = {
   },
 }
 
-test.for(Object.keys(SCENES) as StageAction["type"][])(
+test.for(Object.keys(SCENES) as Remedy[])(
   "%s works while it is offered, and does nothing afterwards",
   async (type) => {
     const { finish = (work) => work, hasWorked, options, session } = await SCENES[type]()

@@ -155,6 +155,7 @@ function press(
     case "retry":
       return session.getToken({ mode: "force", failFast: true })
     case "join":
+    case "sign-out":
     case "vote":
       throw new Error(`${device.name} is set up, and is told to ${type}`)
   }

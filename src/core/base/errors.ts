@@ -88,12 +88,14 @@ export interface QuorateErrorOptions extends ErrorOptions {
   readonly isOnlyDevice?: boolean | undefined
   /** See {@link QuorateError.login}. */
   readonly login?: string | undefined
+  /** See {@link QuorateError.signOutRisks}. */
+  readonly signOutRisks?: string | undefined
   /** See {@link QuorateError.ticketStorage}. */
   readonly ticketStorage?: string | undefined
 }
 
 /** The facts that are texts, and that an error may lack. */
-const TEXT_FACTS = ["statusCause", "problem", "login", "ticketStorage"] as const
+const TEXT_FACTS = ["statusCause", "problem", "login", "signOutRisks", "ticketStorage"] as const
 
 /**
  * The class of all errors that this package throws to applications. Messages may mention members,
@@ -122,6 +124,8 @@ export class QuorateError extends Error {
   declare readonly isOnlyDevice?: true
   /** For `describeError`: names the login that a button of this error would give up. */
   declare readonly login?: string
+  /** For `describeError`: present if the action `sign-out` helps, with its known risks. */
+  declare readonly signOutRisks?: string
   /** The URL in the ticket, if a join has failed without a storage. Use it only if the user agrees. */
   declare readonly ticketStorage?: string
   /** The API's 401 response, if `session.fetch` could not get a new token after it. */
@@ -196,6 +200,7 @@ export interface ErrorFacts {
   readonly problem?: string | undefined
   readonly isOnlyDevice?: boolean | undefined
   readonly login?: string | undefined
+  readonly signOutRisks?: string | undefined
   readonly ticketStorage?: string | undefined
 }
 
@@ -204,14 +209,14 @@ export function factsOf(error: unknown): ErrorFacts | null {
   const { name, stack } = Object(error) as Record<string, unknown>
   const isOwn = name === "QuorateError" || name === "PendingRefreshError"
   const fields = Object(isOwn ? error : lastLineOf(stack)) as Record<string, unknown>
-  const [code, kind, statusCause, problem, login, ticketStorage] = [
+  const [code, kind, statusCause, problem, login, signOutRisks, ticketStorage] = [
     "code",
     "kind",
     ...TEXT_FACTS,
   ].map((field) => (typeof fields[field] === "string" ? fields[field] : undefined))
   if (code === undefined || kind === undefined) return null
   const isOnlyDevice = fields["isOnlyDevice"] === true || undefined
-  return { code, kind, statusCause, problem, isOnlyDevice, login, ticketStorage }
+  return { code, kind, statusCause, problem, isOnlyDevice, login, signOutRisks, ticketStorage }
 }
 
 function lastLineOf(stack: unknown): unknown {

@@ -66,6 +66,8 @@ export interface AdviceMember extends StageMember {
 export interface AdviceStatus extends StageStatus {
   readonly members: readonly AdviceMember[]
   readonly epoch?: Epoch | undefined
+  readonly formerId?: MemberId | undefined
+  readonly unendedSince?: number | undefined
   readonly quorum?: boolean | undefined
   readonly leader?: MemberId | null | undefined
   readonly holder?: MemberId | null | undefined

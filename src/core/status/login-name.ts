@@ -7,12 +7,21 @@ import { publicKeyFromMemberId } from "../refresh/state/member-id.ts"
 import type { Epoch, MemberId } from "../refresh/types.ts"
 import type { AdviceStatus } from "./advice-types.ts"
 
-export function loginName(self: MemberId | undefined, epoch: Epoch): string {
-  return `${self === undefined ? "" : publicKeyFromMemberId(self)} ${epoch}`
+const REVOKING = " revoking"
+
+/** @param isRevoking true if a pending revocation would be given up too. */
+export function loginName(self: MemberId | undefined, epoch: Epoch, isRevoking = false): string {
+  const key = self === undefined ? "" : publicKeyFromMemberId(self)
+  return `${key} ${epoch}${isRevoking ? REVOKING : ""}`
 }
 
-export function loginNameOf({ epoch = 0, members }: AdviceStatus): string {
-  return loginName(members.find(({ self }) => self)?.id, epoch)
+export function loginNameOf({ epoch = 0, formerId, members, unendedSince }: AdviceStatus): string {
+  const self = formerId ?? members.find((one) => one.self)?.id
+  return loginName(self, epoch, unendedSince !== undefined)
+}
+
+export function includesRevocation(name: string): boolean {
+  return name.endsWith(REVOKING)
 }
 
 /**

@@ -7,7 +7,12 @@ import { QuorateError } from "../base/errors.ts"
 import { givesLoginUp, offeredActions, type StageAction } from "./actions.ts"
 import type { AdviceStatus } from "./advice-types.ts"
 import { advise, afterWaiting } from "./advice.ts"
-import { actionsOfPrecaution, describeAction, describeRemoval } from "./describe-actions.ts"
+import {
+  actionsOfPrecaution,
+  describeAction,
+  describeRemoval,
+  givingUp,
+} from "./describe-actions.ts"
 import { otherDevices } from "./devices.ts"
 import { isStillThatLogin, loginNameOf } from "./login-name.ts"
 import { stageTexts } from "./texts.ts"
@@ -20,9 +25,14 @@ export function throwUnlessStillOffered(pressed: StageAction, status: AdviceStat
     (one) => one.type === type && members.every((id) => one.members?.includes(id)),
   )
   if (present === undefined) throw notOffered(type)
-  if (present.risks?.some((risk) => !confirmed.includes(risk)) !== true) return
+  // The member knows more than its status, and checks the risks just before it erases anything.
+  if (type === "sign-out") return
+  if (present.risks?.some((risk) => !confirmed.includes(risk)) === true) throw riskChanged(type)
+}
+
+export function riskChanged(type: StageAction["type"]): QuorateError {
   const message = `nothing was done, because "${type}" has a risk that its warning didn't name`
-  throw new QuorateError("DECLINED", "refused", message, {
+  return new QuorateError("DECLINED", "refused", message, {
     hint: "describe the status again, and have the user confirm the new warning",
     problem: "risk_changed",
   })
@@ -52,6 +62,7 @@ function advisedActions(status: AdviceStatus): readonly StageAction[] {
 function unpromptedActions(pressed: StageAction, status: AdviceStatus): readonly StageAction[] {
   const { members = [], type, unprompted } = pressed
   if (unprompted !== true) return []
+  if (givesLoginUp(pressed)) return [givingUp(loginNameOf(status), pressed, stageTexts())]
   if (type === "login" || type === "retry" || type === "join") return [pressed]
   const listed = otherDevices(status).filter(({ id }) => members.includes(id))
   const ids = listed.map(({ id }) => id)

@@ -73,6 +73,8 @@ export interface StageTexts {
   readonly labels?: Readonly<(typeof EN_SETUP)["labels"]>
   /** The risks of the actions, other than that of a standby login. */
   readonly warnings?: Readonly<(typeof EN_SETUP)["warnings"]>
+  /** Follow the warning of `sign-out`, for each risk that the device knows. */
+  readonly signOutRisks?: Readonly<(typeof EN_SETUP)["signOutRisks"]>
   /** The label of the action `join` with `discardLogin`. */
   readonly discardLabel?: string
   /** The warning of that action. */
@@ -166,6 +168,7 @@ export function stageTexts(language = "en", own: OwnTexts = {}): AllStageTexts {
     devices: { ...setup.devices, ...own.devices },
     labels: { ...setup.labels, ...own.labels },
     warnings: { ...setup.warnings, ...own.warnings },
+    signOutRisks: { ...setup.signOutRisks, ...own.signOutRisks },
     precautions: { ...setup.precautions, ...own.precautions },
     storageProblems: { ...setup.storageProblems, ...own.storageProblems },
   }

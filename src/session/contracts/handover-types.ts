@@ -3,7 +3,7 @@
  */
 
 import type { ProviderSettings, RequestFormat, TokenResponse } from "../../core/oauth/types.ts"
-import type { ExportTarget } from "../../core/ports/commands.ts"
+import type { CommandArgument, ExportTarget } from "../../core/ports/commands.ts"
 import type { CurrentToken } from "../../core/ports/coordinator.ts"
 import type { Epoch } from "../../core/refresh/types.ts"
 import type { LoginOptions, Removal, ServerTokens, Token } from "./types.ts"
@@ -61,6 +61,8 @@ export interface SessionHandover {
    *   refresh.
    */
   dropRefusedLogin(): Promise<void>
+  /** `Session.signOut`, with all options of its command. */
+  signOutWith(request: CommandArgument<"sign-out">): Promise<void>
   /**
    * Asks the user to log in. If the server issues no refresh token, `keep` gets the access token,
    * and this method still throws.

@@ -84,6 +84,10 @@ export const EXAMPLES: Examples = {
   },
   renounce: { argument: {}, answer: undefined },
   leave: { argument: {}, answer: undefined },
+  "sign-out": {
+    argument: { force: true, risks: ["quorum"], refusesLast: true },
+    answer: undefined,
+  },
   remove: { argument: { member: "m.2", holderIsGone: true }, answer: true },
   revoke: { argument: { compromised: false }, answer: true },
 }

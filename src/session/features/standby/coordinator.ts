@@ -164,6 +164,8 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
         )) as CommandReturnValue<C>
       }
       const answer = await this.#options.shared.run(command, argument)
+      // The last device signs out with a logout. A sign-out that has failed changes nothing.
+      if (command === "sign-out") await this.#standby.endIfAfterLogout()
       // The tokens may be those of the current login, whose version callers know by another number.
       const isRenumbered = command === "login" && this.#selector.selection !== null
       return isRenumbered ? ((this.token() ?? answer) as CommandReturnValue<C>) : answer

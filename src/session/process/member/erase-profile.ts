@@ -4,11 +4,14 @@
  * so those are replaced too. The profile still opens, as a removed member under its old ID.
  */
 
+import { existsSync, readdirSync } from "node:fs"
+
 import { invariant } from "../../../core/base/assert.ts"
 import { tryOrNull } from "../../../core/base/errors.ts"
 import type { Journal } from "../../../core/ports/refresh-worker.ts"
 import type { BlobName } from "../../../core/ports/storage.ts"
 import { createIdentity } from "../../../io/crypto/identity.ts"
+import type { ProfileDirectory } from "../../../io/machine/profile.ts"
 import type { SqliteStorage } from "../../../io/storage/sqlite.ts"
 import { encodeAdmission } from "../../../io/wire/admission.ts"
 import type { FirstLog } from "../../profile/setup/first-log.ts"
@@ -17,6 +20,13 @@ import { deleteStandbyFiles, StandbyFiles } from "../../profile/standby/files.ts
 
 /** All other blobs are deleted, among them the URL and the keys of a storage witness. */
 const KEPT: readonly BlobName[] = ["genesis", "left", "place", "profile", "removed", "ticket"]
+
+/** True if an erasure would cut off a gateway's clients, or leave a profile that can't log in. */
+export function hasDependents({ gatewayClients, membersFile }: ProfileDirectory): boolean {
+  // Adopted programs are clients too. The names of the other files begin with a dot.
+  const names = tryOrNull(() => readdirSync(gatewayClients)) ?? []
+  return existsSync(membersFile) || names.some((name) => !name.startsWith("."))
+}
 
 /**
  * @param state replaces the log and the snapshot.

@@ -187,6 +187,7 @@ export class DeferredStart implements LateStart {
       setProvider: delayed("setProvider"),
       setWitnessStorage: delayed("setWitnessStorage"),
       signOut: delayed("signOut"),
+      signOutWith: delayed("signOutWith"),
       status: () => (this.checkStore(), session.status()),
       subscribe: direct("subscribe"),
       suspend: delayed("suspend"),
