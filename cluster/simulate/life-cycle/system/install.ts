@@ -8,7 +8,7 @@ import childProcess from "node:child_process"
 import crypto from "node:crypto"
 import dgram from "node:dgram"
 import fs from "node:fs"
-import { registerHooks, syncBuiltinESMExports } from "node:module"
+import { type LoadFnOutput, registerHooks, syncBuiltinESMExports } from "node:module"
 import net from "node:net"
 import os from "node:os"
 import sqlite from "node:sqlite"
@@ -37,20 +37,29 @@ const STAND_INS: Readonly<Record<string, readonly [file: string, ...names: strin
     "refreshWorkerArguments",
     "startRefreshWorkerAhead",
   ],
-  "session/process/member/storage-checks.ts": ["machine.ts", "checkAlone"],
 }
 const SOURCE = new URL("../../../../src/", import.meta.url).href
 
 registerHooks({
   load(url, context, next) {
-    const standIn = url.startsWith(SOURCE) ? STAND_INS[url.slice(SOURCE.length)] : undefined
-    if (standIn === undefined) return next(url, context)
+    if (!url.startsWith(SOURCE)) return next(url, context)
+    const standIn = STAND_INS[url.slice(SOURCE.length)]
+    if (standIn === undefined) return withOwnQueues(next(url, context))
     const [file, ...names] = standIn
     const source = `export * from ${JSON.stringify(`${url}?real`)}
       export { ${names.join()} } from ${JSON.stringify(new URL(file, import.meta.url))}`
     return { format: "module", source, shortCircuit: true }
   },
 })
+
+/** In a module's queue of promises, a killed process would block the next one for good. */
+function withOwnQueues(loaded: LoadFnOutput): LoadFnOutput {
+  const text = Buffer.from(loaded.source as Uint8Array).toString()
+  const source = text.replaceAll(/^(const \w+ = new )(?=Map<string, Promise<)/gm, "$1Process")
+  if (source === text) return loaded
+  const own = JSON.stringify(new URL("process.ts", import.meta.url))
+  return { ...loaded, source: `import { ProcessMap } from ${own}; ${source}` }
+}
 
 const current = (): SimulatedProcess => SimulatedProcess.current
 

@@ -52,13 +52,3 @@ export const leavesTimeBeforeSleep = (): boolean => true
 export const watchStopSignal = (): (() => void) => doNothing
 export const refreshWorkerArguments = (): null => null
 export const startRefreshWorkerAhead: () => void = doNothing
-
-const lastChecks = new WeakMap<SimulatedProcess, Promise<unknown>>()
-
-/** The product keeps this queue in its module, where a killed process would block the next one. */
-export function checkAlone<T>(_place: string, run: () => Promise<T>): Promise<T> {
-  const process = SimulatedProcess.current
-  const check = (lastChecks.get(process) ?? Promise.resolve()).then(run)
-  lastChecks.set(process, check.catch(doNothing))
-  return check
-}

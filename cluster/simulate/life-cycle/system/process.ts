@@ -76,3 +76,21 @@ export class SimulatedProcess {
     this.#ended.resolve()
   }
 }
+
+/** A map of which each process sees its own entries. */
+export class ProcessMap<K, V> implements Pick<Map<K, V>, "delete" | "get"> {
+  readonly #maps = new WeakMap<SimulatedProcess, Map<K, V>>()
+
+  get(key: K): V | undefined {
+    return this.#maps.get(SimulatedProcess.current)?.get(key)
+  }
+
+  set(key: K, value: V): void {
+    const { current } = SimulatedProcess
+    this.#maps.set(current, (this.#maps.get(current) ?? new Map<K, V>()).set(key, value))
+  }
+
+  delete(key: K): boolean {
+    return this.#maps.get(SimulatedProcess.current)?.delete(key) === true
+  }
+}
