@@ -13,8 +13,8 @@ import manifest from "../package.json" with { type: "json" }
 
 const USAGE = `usage: npm run search -- [--label TEXT]
 
-Runs 1,600 fresh seeds of the simulator, every sequence and day of up to four steps, and every
-pair of remedies.
+Runs 1,600 fresh seeds of the simulator, every sequence and day of up to four steps, every
+pair of remedies, and the search of an account's life cycle.
 Exits with 1 after a failure of safety or progress.
 
   --label TEXT  derive the seeds from this text (default: the package's version)`
@@ -24,8 +24,9 @@ const SEEDS = [
   "--seeds 200 --mixed",
   "--seeds 200 --storage",
   "--seeds 200 --votes",
+  "--life-seeds 300",
 ]
-const ENUMERATIONS = ["--sequences 4", "--days 4", "--pairs 13"]
+const ENUMERATIONS = ["--sequences 4", "--days 4", "--pairs 13", "--life-cycles 2"]
 
 /** Nobody chooses the seeds of a release, so a second run can't avoid a failure of the first. */
 function firstSeed(text: string): number {

@@ -35,18 +35,20 @@ export const STARTS: readonly Sequence[] = [
 ]
 
 /** Each of these has shown a fault. They are the first numbers of the seeded bugs' search. */
-export const KEY_SEQUENCES: readonly Sequence[] = [
-  "subjects, the server revokes all, m1 logs in as bob, m0 sends a request",
-  "m0 removes m1, m1 signs out",
-  "one grant, m1 signs out, m1 logs in as ada",
-  "m1 signs out, m0 links m1",
-  "last one new, m0 links m1 and m1 is killed at write 4",
-  "last one new, one grant, m0 signs out during a login",
-  "m1 signs out and is killed at write 1",
-  "m1 goes offline, m1 logs out and revokes, m0 removes m1",
-  "m1 signs out, m0 signs out",
-  "three computers",
-].map((text) => text.split(", "))
+export const KEY_SEQUENCES: Readonly<Record<string, string>> = {
+  "a request isn't repeated as another account":
+    "subjects, the server revokes all, m1 logs in as bob, m0 sends a request",
+  "a removed computer can sign out": "m0 removes m1, m1 signs out",
+  "a login after a sign-out has a warning": "one grant, m1 signs out, m1 logs in as ada",
+  "a computer that has signed out links again": "m1 signs out, m0 links m1",
+  "an interrupted link can be repeated": "last one new, m0 links m1 and m1 is killed at write 4",
+  "a late login doesn't undo a sign-out": "last one new, one grant, m0 signs out during a login",
+  "an interrupted sign-out is finished": "m1 signs out and is killed at write 1",
+  "a pending revocation doesn't block a join":
+    "m1 goes offline, m1 logs out and revokes, m0 removes m1",
+  "the last computer's sign-out leaves no token": "m1 signs out, m0 signs out",
+  "three computers link without meeting": "three computers",
+}
 
 const OWN_STEPS = [
   "logs in as ada",
