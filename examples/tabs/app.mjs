@@ -19,13 +19,14 @@ const users = new UserManager({
 })
 const element = (id) => document.getElementById(id)
 
-async function show(status) {
+async function show(failure) {
   const user = await users.getUser()
   const { familiesRevoked, refreshes } = await (await fetch("/counters")).json()
   element("status").textContent =
-    status ?? (user ? `Signed in. Access token ${user.access_token.slice(0, 6)}…` : "Signed out.")
+    failure ?? (user ? `Signed in. Access token ${user.access_token.slice(0, 6)}…` : "Signed out.")
   element("counters").textContent = `refreshes: ${refreshes}, grants revoked: ${familiesRevoked}`
-  element("sign-in").hidden = user !== null
+  // The library keeps the user even after the server has revoked the grant.
+  element("sign-in").hidden = user !== null && failure === undefined
   element("refresh").hidden = element("sign-out").hidden = user === null
 }
 
