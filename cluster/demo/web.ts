@@ -42,20 +42,33 @@ export interface DemoPage {
 export async function playInBrowser(account: Account, { say, stop }: Play): Promise<void> {
   say(`Starting ${NAMES.length} members and logging in. They become voters after ten seconds...\n`)
   if (!CAN_FREEZE) say(`Skipped: ${textOf("en", "failed.no-signals")}\n`)
-  const { close, url } = await openDemoPage(account)
-  say(`\n  Open ${url}\n\nPress Ctrl-C to stop.\n`)
-  if (!stop.aborted) await once(stop, "abort")
-  await close()
+  let page: DemoPage
+  try {
+    page = await openDemoPage(account, NAMES, stop)
+  } catch (error) {
+    if (stop.aborted) return
+    throw error
+  }
+  if (!stop.aborted) {
+    say(`\n  Open ${page.url}\n\nPress Ctrl-C to stop.\n`)
+    await once(stop, "abort")
+  }
+  await page.close()
 }
 
-/** Starts the members, logs in, and serves the page. */
+/**
+ * Starts the members, logs in, and serves the page.
+ *
+ * @param stop cancels the start.
+ */
 export async function openDemoPage(
   account: Account,
   names: readonly string[] = NAMES,
+  stop?: AbortSignal,
 ): Promise<DemoPage> {
   const files = await demoFiles()
   let changed = (): void => {}
-  const playground = await Playground.open(lenient(account), names, () => changed())
+  const playground = await Playground.open(lenient(account), names, () => changed(), stop)
   const often = setInterval(() => playground.update(), LOOK_EVERY_MS)
   const show: DashboardDataSource = {
     look: pictureSource(playground, names),

@@ -130,6 +130,7 @@ function expectConsistent(shown: Shown): void {
   expect(names(({ isMarkedLeader }) => isMarkedLeader)).toEqual(leaders)
   expect(newest(/won the election|leads/).match(/^\w+(?= won| leads)/g) ?? []).toEqual(leaders)
   expect(newest(/^Quorum/) === "Quorum lost.").toBe(!/^\d/.test(quorum))
+  expect(names(({ state }) => state === "connecting")).toEqual([])
   expect(title.startsWith("Quorum lost")).toBe(quorum.startsWith("lost"))
   expect([quorum, shown.countdown].map((one) => one === "unknown")).toEqual([isUnknown, isUnknown])
   for (const { isMarkedVoter, name, role } of isUnknown ? [] : rows) {
@@ -246,6 +247,9 @@ test("an error stays while it is true, a double click acts once, and a reload st
   expect(act.mock.calls.map(([order]) => order.do)).toEqual(["kill", "cut"])
 
   expect([await hasError(), await focused()]).toEqual([true, "cut"])
+  await select("laptop")
+  expect(await hasError()).toBe(false)
+  await select("mini")
 
   await press("lose-quorum")
   await shows("#stage", "Quorum lost")

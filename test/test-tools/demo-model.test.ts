@@ -212,6 +212,34 @@ test("a pause shows its time left before any member wants a refresh, and ends wi
   expect([detail(1, 8_000), detail(0, 1_000)].join()).not.toContain("resend")
 })
 
+test("a pause without a leader says that the election waits too", () => {
+  const detail = (cluster: Cluster): string | null => {
+    const pause = { epoch: 1, generation: 3, untilMs: 8_000 }
+    return viewOf(modelOf({ ...factsOf(cluster), pause }, null)).said.en.detail
+  }
+
+  expect(detail({ a: KILLED })).toMatch(/another 7 s.*the election waits/)
+  expect(detail({})).not.toContain("election")
+})
+
+test("without a quorum, the headline names an expired standby token and an offline server", () => {
+  const said = (expiresAtMs: number, isServerOnline: boolean): string => {
+    const facts = factsOf({ all: KILLED, c: { harm: null, standby: "active", expiresAtMs } })
+    return Object.values(viewOf(modelOf({ ...facts, isServerOnline }, null)).said.en).join(" ")
+  }
+
+  expect(said(500, false)).toMatch(/standby login has expired.*server is offline/)
+  expect(said(5_000, true)).not.toMatch(/expired|offline/)
+})
+
+test("the election before the first model isn't dated", () => {
+  const events = new Events()
+
+  events.modelChanged(model({}))
+
+  expect(events.story).toMatchObject([{ what: "leads", who: "a", number: 1 }])
+})
+
 test("a member with an older token isn't shown as ready", () => {
   const { members } = viewOf(model({ c: { shared: { generation: 1 } } }))
 

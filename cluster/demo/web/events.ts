@@ -99,6 +99,8 @@ export class Events {
 
   /** Adds an event for each difference from the previous model. */
   modelChanged(model: Model): void {
+    // The first election was before the page's first model, so its time isn't known.
+    if (this.#before === null) this.#electedInTerm = model.raft?.term ?? null
     const before = this.#before ?? { ...model, leader: null }
     this.#before = model
     const add = (what: string, who: string | null = null, number: number | null = null): void =>

@@ -80,7 +80,8 @@ export interface DemoPicture extends DashboardState {
 }
 
 export interface Failure {
-  readonly action: Order["do"]
+  /** The action and its member, by {@link keyOfOrder}. */
+  readonly order: string
   /** The page's texts have it as `failed.REASON`. */
   readonly reason: string
   readonly who: string | null

@@ -58,6 +58,7 @@ export class Playground {
     account: Account,
     names: readonly string[],
     changed: () => void,
+    stop?: AbortSignal,
   ): Promise<Playground> {
     const { server } = account
     if (server === null) throw new Error("--web needs the demonstration's own server")
@@ -69,12 +70,14 @@ export class Playground {
     const playground: Playground = new Playground(world, server, changed)
     try {
       await world.start()
+      stop?.throwIfAborted()
       await playground.#login(names[0] ?? "")
       // Visitors begin by killing the leader.
       const isReady = (): boolean =>
         world.isSafe && playground.model().configuration.voters.length === names.length
       const endsAtMs = performance.now() + VOTERS_MS
-      while (!isReady() && performance.now() < endsAtMs) await pause(LOOK_MS)
+      while (!isReady() && performance.now() < endsAtMs)
+        await pause(LOOK_MS, null, { signal: stop })
       playground.#isOpen = true
       return playground
     } catch (error) {
@@ -181,7 +184,10 @@ export class Playground {
 
   /** Throws the error, and shows it until the next action or for as long as it `holds`. */
   #fail(order: Order, error: ActionError, holds: (model: Model) => boolean): never {
-    this.#failure = { shown: { action: order.do, reason: error.reason, who: error.who }, holds }
+    this.#failure = {
+      shown: { order: keyOfOrder(order), reason: error.reason, who: error.who },
+      holds,
+    }
     this.#changed()
     throw error
   }

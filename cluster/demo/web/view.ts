@@ -59,15 +59,21 @@ export function viewOf(model: Model): View {
 }
 
 function headlineOf(model: Model, language: Language): StageDisplayText {
-  const { focus, holder, members, situation, step } = model
+  const { focus, holder, members, situation } = model
   const seconds = Math.ceil(model.pauseLeftMs / 1_000)
   const values = { ...model.raft, count: members.length, who: focus?.name ?? null, holder, seconds }
   const text = (word: string): string => textOf(language, word, values)
   return {
     title: text(`title.${situation}`),
-    detail: text(`detail.${step ?? situation}`),
+    detail: text(`detail.${detailOf(model)}`),
     action: text(`advice.${adviceOf(model)}`),
   }
+}
+
+function detailOf({ hasValidToken, leader, situation, step }: Model): string {
+  if (situation === "held" && leader === null) return "held-leaderless"
+  if (step === "local" && !hasValidToken) return "local-expired"
+  return step ?? situation
 }
 
 /** Advice names only buttons that work now. */
@@ -75,6 +81,7 @@ function adviceOf(model: Model): string {
   const { situation } = model
   if (situation === "ready" && obstacleTo({ do: "lose-quorum" }, model) !== null) return "down"
   if (situation !== "lost") return situation
+  if (!model.isServerOnline) return "lost-offline"
   if (obstacleTo({ do: "restore" }, model) !== null) return "starting"
   return obstacleTo({ do: "standby" }, model) === null ? "lost" : "down"
 }

@@ -6,12 +6,26 @@
 import { onTestFinished, expect, test, vi } from "vitest"
 
 import { openAccount } from "../../../cluster/demo/account.ts"
-import { openDemoPage } from "../../../cluster/demo/web.ts"
+import { openDemoPage, playInBrowser } from "../../../cluster/demo/web.ts"
 import type { DemoFrame, Order } from "../../../cluster/demo/web/picture.ts"
 
 /** Starting the members can take long on a busy machine. */
 const PATIENCE_MS = 60_000
 vi.setConfig({ testTimeout: 3 * PATIENCE_MS })
+
+test(
+  "Ctrl-C during the start logs nobody in, and prints no address",
+  { tags: "full" },
+  async () => {
+    const account = await openAccount({})
+    const said: string[] = []
+
+    await playInBrowser(account, { stop: AbortSignal.abort(), say: (text) => said.push(text) })
+
+    expect(said.join("")).not.toContain("http")
+    expect(account.server?.counters().minted).toBe(0)
+  },
+)
 
 test(
   "visitors of the demonstration's page can kill the leader, lose the quorum, refresh locally and rejoin",

@@ -28,7 +28,8 @@ export class Buttons<Action extends Order["do"]> {
   }
 
   show({ busy, failure, unavailable }: DemoFrame): void {
-    const isOwn = failure !== null && this.#buttons.has(failure.action as Action)
+    const keyOf = (action: Action): string => keyOfOrder(this.#orderOf(action))
+    const isOwn = failure !== null && [...this.#buttons.keys()].map(keyOf).includes(failure.order)
     const why = isOwn ? localizedText(`failed.${failure.reason}`, { who: failure.who }) : null
     write(this.#failure, why === null ? "" : localizedText("failed", { why }))
     const isNew = isOwn && this.#failure.hidden
@@ -36,7 +37,7 @@ export class Buttons<Action extends Order["do"]> {
     if (isNew && this.root.contains(document.activeElement))
       this.#failure.scrollIntoView({ block: "nearest" })
     for (const [action, button] of this.#buttons) {
-      const key = keyOfOrder(this.#orderOf(action))
+      const key = keyOf(action)
       setAttributeIfChanged(button, "aria-disabled", String(unavailable.includes(key)))
       setAttributeIfChanged(button, "aria-busy", String(busy.includes(key)))
     }

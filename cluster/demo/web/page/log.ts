@@ -54,9 +54,8 @@ function writeEntry({ dots, held, root, term, text }: EntryItem, line: Line, nam
   const number = kind === "login" ? epoch : generation
   const who = memberDisplayName(line.who, names)
   write(term, localizedText("term", { number: line.term }))
-  // For example `found_unsent`.
-  const why = cause?.replaceAll("_", " ") ?? null
-  write(text, localizedText(`log.${late ? "late" : kind}`, { who, number, cause: why }))
+  const word = late ? "late" : kind === "report" ? cause : kind
+  write(text, localizedText(`log.${word}`, { who, number }))
   setAttributeIfChanged(root, "class", late ? "late" : kind)
   const isLost = on?.length === 0
   setAttributeIfChanged(root, "data-lost", isLost ? "yes" : "no")

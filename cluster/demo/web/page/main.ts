@@ -19,7 +19,10 @@ function section(id: string, word: string, ...parts: readonly Node[]): HTMLEleme
   return make("section", { id, "aria-labelledby": `${id}-title` }, heading, ...parts)
 }
 
+const legend = (word: string): HTMLElement => make("p", { class: "legend", "data-word": word })
+
 addTranslations(WORDS)
+byId("cluster").append(legend("generations"))
 const buttons = new Buttons("stage", CLUSTER_ACTIONS, (action) => ({ do: action }))
 byId("now").append(buttons.root)
 document
@@ -28,7 +31,7 @@ document
 const server = section("server", "server")
 byId("below").append(make("div", { id: "outside" }, server, byId("refreshes")))
 const log = make("ol", { id: "log", "aria-labelledby": "agreed-title", tabindex: "0" })
-byId("side").append(section("agreed", "log", log))
+byId("side").append(section("agreed", "log", log, legend("dots")))
 
 const parts = [buttons, new Consensus(), new ServerPanel(), new Log()]
 const members = new HarmedMembers()

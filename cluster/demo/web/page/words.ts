@@ -5,6 +5,7 @@
 
 import type { Language } from "../../../../packages/gateway/src/dashboard/page/picture.ts"
 import { REQUEST_LIFE_MS } from "../../../../src/core/refresh/timings.ts"
+import type { Report } from "../../../../src/core/refresh/types.ts"
 import { ASK_USER_AFTER_MS } from "../../../../src/core/standby/switch.ts"
 import { GRACE_SECONDS } from "../picture.ts"
 
@@ -27,6 +28,9 @@ const EN = {
   leader: "leader",
   voters:
     "V marks a voter. Only voters count for the quorum. As members leave and return, the leader changes who votes, and the rest are learners.",
+  generations:
+    "A generation is one pair of access token and refresh token. A login begins at generation 1, and each refresh adds one.",
+  dots: "Each filled dot is a member that has stored the entry.",
   server: "Authorization server",
   refreshes: "Refresh latency, from the request to the committed token",
   story: "Events",
@@ -59,6 +63,8 @@ const EN = {
   "title.held": "The next refresh has to wait",
   "detail.held":
     "After a resend, no member refreshes for another {seconds} s, because the first request might still arrive",
+  "detail.held-leaderless":
+    "After a resend, no member refreshes for another {seconds} s, because the first request might still arrive. Only a refresh needs a leader, so the election waits too",
   "advice.held": "Wait, or press “Log in again”.",
   "title.offline": "The authorization server is offline",
   "detail.offline": "Members serve the access token until it expires, and retry with backoff",
@@ -75,6 +81,9 @@ const EN = {
     "No member may send the shared refresh token, which another may have used. An application on {who} would now ask for a standby login",
   "detail.local":
     "Applications on {who} use its standby login, a second grant that no other member holds",
+  "detail.local-expired":
+    "The access token of the standby login has expired, so applications on {who} wait for its refresh",
+  "advice.lost-offline": "The authorization server is offline too. Press “Go online”.",
   "advice.lost": "Press “Restore the quorum”, or “Create a standby login” to go on without one.",
   "title.down": "All members are down",
   "detail.down": "No member can report, so this page knows nothing about the cluster or its login",
@@ -93,6 +102,7 @@ const EN = {
   "step.backoff": "Retry with backoff",
   "step.prompt": `After at most ${PROMPT_SECONDS} s, ask for a login`,
   "step.local": "Refresh the standby login locally",
+  "state.connecting": "waiting",
   "state.starting": "starting",
   "state.killed": "killed",
   "state.frozen": "frozen",
@@ -100,7 +110,7 @@ const EN = {
   "state.asleep": "asleep",
   "state.standby": "fallback",
   "do.strike": "Kill the leader",
-  "hint.strike": "Then asks for a token, so the others elect a new leader.",
+  "hint.strike": "Then asks for a token. The next refresh needs an election.",
   "do.lose-quorum": "Lose the quorum",
   "hint.lose-quorum": "Kills all members but one. Shared refreshes stop.",
   "do.standby": "Create a standby login",
@@ -157,7 +167,7 @@ const EN = {
   "story.issued-standby": "The server refreshed a standby login, but no member has the new token.",
   "story.killed": "You killed {who} (SIGKILL).",
   "story.leaderless": "{who} no longer leads the cluster.",
-  "story.leads": "{who} leads again, still in term {number}.",
+  "story.leads": "{who} leads the cluster in term {number}.",
   "story.login": "The user logged in on {who}.",
   "story.lost-quorum": "Quorum lost.",
   "story.offline": "You took the authorization server offline.",
@@ -195,7 +205,11 @@ const EN = {
   "log.provider": "provider settings",
   "log.admit": "{who} admitted",
   "log.remove": "{who} removed",
-  "log.report": "no token for {who}: {cause}",
+  "log.unspent": "{who} did not use up the refresh token",
+  "log.retry-later": "the server told {who} to wait",
+  "log.in-doubt": "the refresh of {who} is in doubt",
+  "log.rejected": "the server rejected the refresh token of {who}",
+  "log.misconfigured": "the server rejected {who} as a client",
   "log.result": "generation {number} from {who}",
   "log.lock": "refresh lock for {who}",
   "log.vouch": "{who} has not used the refresh token",
@@ -206,7 +220,7 @@ const EN = {
   "server.familiesRevoked": "harmful reuses",
   "server.logins": "logins",
   "server.grace": `For a grace period of ${GRACE_SECONDS} s, this server answers a resend with the same tokens. A later reuse revokes the grant.`,
-}
+} satisfies Record<string, string> & Record<`log.${Report["type"]}`, string>
 
 const ZH: typeof EN = {
   door: "请打开终端中的地址",
@@ -223,6 +237,8 @@ const ZH: typeof EN = {
   leader: "领导者",
   voters:
     "“票”表示投票成员。只有投票成员计入法定人数。成员离开或返回时，领导者会调整投票成员，其余的是学习者。",
+  generations: "一代令牌是一对访问令牌和刷新令牌。登录从第 1 代开始，每次刷新增加一代。",
+  dots: "每个实心圆点表示一个已保存该记录的成员。",
   server: "授权服务器",
   refreshes: "刷新延迟（从请求到令牌提交）",
   story: "事件",
@@ -251,6 +267,8 @@ const ZH: typeof EN = {
   "title.held": "下一次刷新需要等待",
   "detail.held":
     "由于发生过重发，接下来 {seconds} 秒内任何成员都不会刷新，因为第一个请求仍可能到达",
+  "detail.held-leaderless":
+    "由于发生过重发，接下来 {seconds} 秒内任何成员都不会刷新，因为第一个请求仍可能到达。只有刷新才需要领导者，因此选举也随之推迟",
   "advice.held": "请等待，或按“重新登录”。",
   "title.offline": "授权服务器已离线",
   "detail.offline": "成员继续提供访问令牌直到其过期，并退避重试",
@@ -266,6 +284,8 @@ const ZH: typeof EN = {
   "detail.prompt":
     "任何成员都不得发送共享的刷新令牌，因为其他成员可能已经用过它。{who} 上的应用此时会请用户创建备用登录",
   "detail.local": "在 {who} 上，应用正在使用备用登录，即只有它持有的第二个授权",
+  "detail.local-expired": "备用登录的访问令牌已过期，因此 {who} 上的应用正在等待它刷新",
+  "advice.lost-offline": "授权服务器也已离线。请按“使其上线”。",
   "advice.lost": "请按“恢复法定人数”，或按“创建备用登录”在没有法定人数时继续。",
   "title.down": "所有成员均已停止",
   "detail.down": "没有成员能够报告，因此本页面对集群及其登录一无所知",
@@ -284,6 +304,7 @@ const ZH: typeof EN = {
   "step.backoff": "退避重试",
   "step.prompt": `最多 ${PROMPT_SECONDS} 秒后请用户登录`,
   "step.local": "在本地刷新备用登录",
+  "state.connecting": "正在等待",
   "state.starting": "正在启动",
   "state.killed": "已终止",
   "state.frozen": "已冻结",
@@ -291,7 +312,7 @@ const ZH: typeof EN = {
   "state.asleep": "睡眠中",
   "state.standby": "本地回退",
   "do.strike": "终止领导者",
-  "hint.strike": "随后请求令牌，其他成员因此选出新的领导者。",
+  "hint.strike": "随后请求令牌。下一次刷新需要先选举。",
   "do.lose-quorum": "失去法定人数",
   "hint.lose-quorum": "只留下一个成员。共享登录停止刷新。",
   "do.standby": "创建备用登录",
@@ -348,7 +369,7 @@ const ZH: typeof EN = {
   "story.issued-standby": "服务器刷新了一个备用登录，但没有成员持有新令牌。",
   "story.killed": "你终止了 {who}（SIGKILL）。",
   "story.leaderless": "{who} 不再领导集群。",
-  "story.leads": "{who} 恢复领导，任期仍为 {number}。",
+  "story.leads": "{who} 在任期 {number} 中领导集群。",
   "story.login": "用户在 {who} 上登录了。",
   "story.lost-quorum": "已失去法定人数。",
   "story.offline": "你使授权服务器离线。",
@@ -385,7 +406,11 @@ const ZH: typeof EN = {
   "log.provider": "服务提供方",
   "log.admit": "{who} 已加入",
   "log.remove": "{who} 已被移除",
-  "log.report": "{who} 未获得令牌：{cause}",
+  "log.unspent": "{who} 没有消耗刷新令牌",
+  "log.retry-later": "服务器要求 {who} 等待",
+  "log.in-doubt": "{who} 的刷新结果未知",
+  "log.rejected": "服务器拒绝了 {who} 的刷新令牌",
+  "log.misconfigured": "服务器拒绝了 {who} 的客户端身份",
   "log.result": "来自 {who} 的第 {number} 代令牌",
   "log.lock": "{who} 获得刷新锁",
   "log.vouch": "{who} 未使用过令牌",
