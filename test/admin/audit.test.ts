@@ -239,6 +239,15 @@ async function printed(...argv: readonly string[]): Promise<readonly [string, bo
   return [String(stream.read()), isFine]
 }
 
+test("`audit` doesn't say where a logout was made, because the log doesn't know", async () => {
+  const { profile, session } = await loggedIn(await server(), { name: "laptop" })
+  await session.logout({ revoke: false })
+
+  const [text] = await printed("audit", "--profile", profile)
+
+  expect(text).toMatch(/laptop +recorded the logout from login 1$/m)
+})
+
 test("`audit` works while the primary process is running, shows no secret, and fails for an altered file", async () => {
   const as = await server()
   const { profile, refreshToken, session } = await loggedIn(as, { name: "laptop" })
