@@ -17,14 +17,17 @@ export interface ClusterView {
   readonly hasStandby?: boolean | undefined
   /** The life of the access token, or null if there is no token. */
   readonly life: { readonly untilMs: number } | null
-  readonly members: readonly Pick<Member, "id" | "isVoter" | "state">[]
+  readonly members: readonly Pick<Member, "id" | "isVoter" | "name" | "state">[]
 }
 
 /** The page shows this many events. */
 export const ACTIVITY_ENTRIES_MAX = 30
 const REFRESHES_MAX = 24
-/** If the quorum is missing for less than this (ms), members only reconnect. That is no event. */
-const RECONNECT_MS = 5_000
+/**
+ * A gap that is shorter than this (ms) is no event: members only reconnect, or a standby login is
+ * being checked against a new shared login.
+ */
+const GAP_MS = 5_000
 
 interface RefreshLock {
   readonly who: string
@@ -41,6 +44,7 @@ export class ActivityLog {
   #noQuorum: { readonly sinceMs: number; isTold: boolean } | null = null
   /** The state that the user was told last. */
   #state: "ready" | "revoked" | "stage" = "ready"
+  #standbyLostAtMs = -Infinity
   #count = 0
   #story: readonly ActivityEntry[] = []
   #refreshes: readonly Refresh[] = []
@@ -75,7 +79,7 @@ export class ActivityLog {
     if (before === null) return
     this.#members(before, view, atMs)
     this.#quorum(view, atMs)
-    if (before.hasStandby === false && view.hasStandby === true) this.addNews("standby", atMs)
+    this.#standby(before, view, atMs)
     if (state !== this.#state) this.addNews(this.#state, atMs)
   }
 
@@ -84,9 +88,16 @@ export class ActivityLog {
       const was = before.members.find(({ id }) => id === who)
       if (was === undefined) continue
       if (was.state !== state) this.addNews(state === "up" ? "back" : "gone", atMs, { who })
-      if (was.isVoter === !isVoter)
+      // The only member has no role.
+      if (isVoter !== undefined && was.isVoter === !isVoter)
         this.addNews(was.isVoter ? "demoted" : "promoted", atMs, { who })
     }
+  }
+
+  #standby({ hasStandby: had }: ClusterView, { hasStandby }: ClusterView, atMs: number): void {
+    if (had === true && hasStandby !== true) this.#standbyLostAtMs = atMs
+    if (had === false && hasStandby === true && atMs - this.#standbyLostAtMs >= GAP_MS)
+      this.addNews("standby", atMs)
   }
 
   #quorum({ quorum }: ClusterView, atMs: number): void {
@@ -96,7 +107,7 @@ export class ActivityLog {
       return
     }
     this.#noQuorum ??= { sinceMs: atMs, isTold: false }
-    if (this.#noQuorum.isTold || atMs - this.#noQuorum.sinceMs < RECONNECT_MS) return
+    if (this.#noQuorum.isTold || atMs - this.#noQuorum.sinceMs < GAP_MS) return
     this.#noQuorum.isTold = true
     this.addNews("lost-quorum", atMs)
   }
@@ -133,13 +144,16 @@ export class ActivityLog {
   }
 
   addNews(what: string, atMs: number, more: Partial<ActivityEntry> = {}): void {
+    // An event keeps the name, because the member may be removed later.
+    const { who = null } = more
+    const name = this.#before?.members.find(({ id }) => id === who)?.name
     const news: ActivityEntry = {
-      who: null,
       number: null,
       ms: null,
       ours: false,
       isObserved: true,
       ...more,
+      who: name ?? who,
       what,
       atMs,
       id: ++this.#count,

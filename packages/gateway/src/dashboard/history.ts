@@ -13,7 +13,7 @@ const EVENTS: Readonly<Record<string, Event>> = {
   login: "login",
   logout: "logout",
   result: "refreshed",
-  inherit: "refreshed",
+  inherit: "inherited",
   rejected: "rejected",
   admit: "joined",
   remove: "removed",

@@ -10,8 +10,8 @@ const CALM: ClusterView = {
   holder: null,
   life: { untilMs: 10_000 },
   members: [
-    { id: "desktop", state: "up" },
-    { id: "laptop", state: "up" },
+    { id: "desktop", name: "desktop", state: "up" },
+    { id: "laptop", name: "laptop", state: "up" },
   ],
 }
 
@@ -55,7 +55,9 @@ test("the dashboard doesn't deny a token that is still valid", () => {
 })
 
 test("the dashboard names the member whose vote has changed", () => {
-  const laptop = (isVoter: boolean) => ({ members: [{ id: "laptop", state: "up", isVoter }] })
+  const laptop = (isVoter: boolean) => ({
+    members: [{ id: "laptop", name: "laptop", state: "up", isVoter }],
+  })
 
   expect(told([100, laptop(true)], [200, laptop(false)], [300, laptop(true)])).toEqual([
     "demoted laptop",
@@ -72,8 +74,8 @@ test("the dashboard reports a lost majority only if that lasts", () => {
 
 test("the dashboard reports that a member has gone", () => {
   const members = [
-    { id: "desktop", state: "up" },
-    { id: "laptop", state: "away" },
+    { id: "desktop", name: "desktop", state: "up" },
+    { id: "laptop", name: "laptop", state: "away" },
   ]
 
   expect(told([100, { members }], [200, {}])).toEqual(["gone laptop", "back laptop"])
@@ -92,4 +94,26 @@ test("the dashboard says that all is well only when there is a valid token", () 
 test("the dashboard reports a new standby login, but not one that a starting member finds", () => {
   expect(told([100, { hasStandby: false }], [200, { hasStandby: true }])).toEqual(["standby"])
   expect(told([100, { hasStandby: true }])).toEqual([])
+})
+
+test("a standby login that outlasts a new shared login isn't new", () => {
+  const [has, lacks] = [{ hasStandby: true }, { hasStandby: false }]
+
+  expect(told([100, has], [200, lacks], [300, has])).toEqual([])
+  expect(told([100, has], [200, lacks], [60_000, has])).toEqual(["standby"])
+})
+
+test("the last member keeps its vote, and a removed one keeps its name", () => {
+  const vm = { id: "z6Mk1", name: "vm", state: "up" }
+  const laptop = { id: "z6Mk2", name: "laptop", isVoter: false }
+  const pair = (state: string) => ({
+    members: [
+      { ...vm, isVoter: true },
+      { ...laptop, state },
+    ],
+  })
+
+  expect(told([100, pair("away")], [200, pair("up")], [300, { members: [vm] }])).toEqual([
+    "back laptop",
+  ])
 })

@@ -50,3 +50,34 @@ test("the dashboard says when it last heard a connected device that has been sil
 
   expect([1_000, Date.now()].map(silentSince)).toEqual([1_000, undefined])
 })
+
+test("the end of the login never stands without its reason and remedy", () => {
+  const status = statusOf({ ...STATES["other-lost"]?.[0], waitLength: "brief" })
+
+  expect(contentOf(status).look().said.en).toMatchObject({
+    detail: expect.stringContaining("too few devices"),
+    action: expect.stringContaining("Open desk"),
+  })
+})
+
+test("a revoked login has no token that counts down", () => {
+  expect(contentOf(statusOf({ stage: "relogin", cause: "invalid_grant" })).look().life).toBeNull()
+})
+
+test("no text has a time in the gateway's zone", () => {
+  const atMs = Date.now() + 60_000
+  const members = statusOf({}).members.map((one) => ({ ...one, connected: one.self, lastSeen: 1 }))
+  const ifClosed = { successors: [], cause: "in_doubt", from: atMs }
+  const inDoubt = { inDoubtSince: 1, nextAttemptAt: atMs, suspects: ["laptop"] }
+
+  for (const changes of [
+    { members },
+    { isEnding: true },
+    { ifClosed },
+    { ...inDoubt, ifClosed: { ...ifClosed, from: null }, storageWitness: "ok" },
+  ]) {
+    const texts = JSON.stringify(contentOf(statusOf(changes)).look())
+    expect(texts).toMatch(/\{at:\d+\}/)
+    expect(texts).not.toMatch(/\d:\d\d/)
+  }
+})

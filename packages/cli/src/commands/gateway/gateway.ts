@@ -40,6 +40,7 @@ import type { Context } from "../../context.ts"
 import { cliUsageError } from "../../failure.ts"
 import { eventPrinter, host, stoppedBy, type Tell, untilStopped } from "../../foreground.ts"
 import { withSessionUntilDone, requireProfile } from "../../with-session.ts"
+import { defaultRedirectUri, readProfileIssuer } from "../login/redirect.ts"
 import { keepGatewayRunning } from "./one-gateway.ts"
 import { showDashboard } from "./show-dashboard.ts"
 
@@ -68,7 +69,8 @@ export async function gateway(outer: Context, typed: GatewayCommandOptions): Pro
   const tell = eventPrinter(output)
   const ended = new AbortController()
   const serve = async (session: Session, storage: LoginSource): Promise<void> => {
-    const listen = (): Promise<Gateway> => listening(session, { ...options, ...storage }, tell)
+    const listen = (): Promise<Gateway> =>
+      listening(session, context, { ...options, ...storage }, tell)
     const served = await listen().catch(async (error: unknown) => {
       const { place } = options
       if (store || errorCodeOrNull(error) !== "CANNOT_LISTEN" || place.type === "unix") throw error
@@ -113,8 +115,16 @@ async function isServedAlready(typed: GatewayCommandOptions): Promise<boolean> {
   return hasOnlyDefaults && (await identifyGateway(currentAddress())) === "own"
 }
 
-async function listening(session: Session, options: GatewayOptions, tell: Tell): Promise<Gateway> {
-  const served = await startGateway(session, options)
+async function listening(
+  session: Session,
+  context: Context,
+  options: GatewayOptions,
+  tell: Tell,
+): Promise<Gateway> {
+  // The user has registered the redirect URI of `quorate login`.
+  const redirectUri = async (): Promise<string> =>
+    defaultRedirectUri(await readProfileIssuer(context))
+  const served = await startGateway(session, { ...options, redirectUri })
   const { url } = served
   const { accounts } = options
   const directory = accounts?.clientFiles?.(accounts.own)
@@ -130,15 +140,19 @@ async function listening(session: Session, options: GatewayOptions, tell: Tell):
  */
 export async function listenForPrograms(
   session: Session,
-  { profile }: Context,
+  context: Context,
   url: string,
   tell: Tell,
 ): Promise<Gateway> {
   const { host: listen } = new URL(url)
   const programs = userLogins().flatMap((login) => adoptedPrograms(profileDirectory(login)))
   const otherPorts = localGatewayPorts(programs.flatMap(gatewaysOfProgram))
-  const options = { ...checkedOptions({ listen }), ...userGatewayOptions(profile), otherPorts }
-  return listening(session, options, tell)
+  const options = {
+    ...checkedOptions({ listen }),
+    ...userGatewayOptions(context.profile),
+    otherPorts,
+  }
+  return listening(session, context, options, tell)
 }
 
 /** The options of a gateway that depend on where its logins are stored. */

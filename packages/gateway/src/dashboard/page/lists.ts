@@ -75,6 +75,11 @@ export function formatEventTime(ms: number): string {
   return (isToday ? TIMES : DAYS)[currentLanguage()].format(ms)
 }
 
+/** Formats the times in a text of the server. */
+export function withTimes(text: string): string {
+  return text.replaceAll(/\{at:(\d{1,15})\}/g, (_, ms: string) => formatEventTime(Number(ms)))
+}
+
 export function memberDisplayName(who: string | null, names: Names): string | null {
   if (who === null) return null
   // The name of a device that left long ago isn't known. `who` is then its key, which means nothing

@@ -1,7 +1,7 @@
 /** Shows the members as a table, with the state of each device. */
 
 import { byId, ElementList, make, setAttributeIfChanged, write } from "./dom.ts"
-import { formatEventTime } from "./lists.ts"
+import { formatEventTime, withTimes } from "./lists.ts"
 import type { TimedDashboardState, Member } from "./picture.ts"
 import { localizedText, currentLanguage } from "./words.ts"
 
@@ -63,7 +63,7 @@ export class Members {
       localizedText("update", { who: outdated.map(({ name }) => name).join(", ") }),
     )
     this.#update.hidden = outdated.length === 0
-    write(this.#storage, frame.storageFailure?.[currentLanguage()] ?? "")
+    write(this.#storage, withTimes(frame.storageFailure?.[currentLanguage()] ?? ""))
     this.#storage.hidden = frame.storageFailure === undefined
   }
 
@@ -80,7 +80,7 @@ export class Members {
     write(row.name, member.name)
     write(row.role, shownRole(member, frame) ?? "–")
     const { said, silentSinceMs } = member
-    const state = said?.[currentLanguage()] ?? localizedText(`state.${shown}`)
+    const state = withTimes(said?.[currentLanguage()] ?? localizedText(`state.${shown}`))
     const since = silentSinceMs && localizedText("silent", { time: formatEventTime(silentSinceMs) })
     write(row.state, since ? `${state} (${since})` : state)
     setAttributeIfChanged(

@@ -5,27 +5,34 @@
  */
 
 import { byId, setAttributeIfChanged, write } from "./dom.ts"
-import type { TimedDashboardState, LoginActionRequest, LoginPrompt } from "./picture.ts"
-import { formatEventTime } from "./lists.ts"
+import type {
+  TimedDashboardState,
+  LoginActionRequest,
+  LoginAttempt,
+  LoginPrompt,
+} from "./picture.ts"
+import { formatEventTime, withTimes } from "./lists.ts"
 import { localizedText, currentLanguage } from "./words.ts"
 
 const LOOPBACK = /^(?:localhost|127\.\d+\.\d+\.\d+|\[::1\])$/
+
+/** Resolves without a URL if no login is open. Rejects with a message for the user. */
+type Act = (order: LoginActionRequest) => Promise<LoginPrompt | { readonly url?: undefined }>
 
 /**
  * Returns a function that shows a frame.
  *
  * @param mayAct true if the user of this browser runs the gateway.
- * @param logIn rejects with a message for the user.
  */
 export function createStatusRenderer(
   mayAct: () => boolean,
-  logIn: (order: LoginActionRequest) => Promise<LoginPrompt>,
+  act: Act,
 ): (frame: TimedDashboardState) => void {
   const stageLine = byId("stage")
   const whoseLine = byId("whose")
   const outlookLine = byId("outlook")
   const commandLine = byId("command")
-  const loginButton = new LoginButton(logIn)
+  const loginButton = new LoginButton(act)
   return (frame) => {
     const { isEnding, loginCommand, mayLogIn = false, nextMs = null, nowMs } = frame
     const { outlook, said, stage, whose } = frame
@@ -34,7 +41,7 @@ export function createStatusRenderer(
     const isLater = stage === "connecting" && nextMs !== null && nextMs > nowMs
     const next = isLater ? localizedText("next", { time: formatEventTime(nextMs) }) : ""
     // The button or the command says the same as the `action`.
-    const texts = [title, sentence(detail) + next, mayLogIn ? warning : (action ?? "")]
+    const texts = [withTimes(title), sentence(detail) + next, mayLogIn ? warning : (action ?? "")]
     texts.forEach((text, at) => write(stageLine.children[at] ?? stageLine, text))
     setAttributeIfChanged(stageLine, "data-stage", isEnding === true ? "connecting" : stage)
     setAttributeIfChanged(
@@ -54,67 +61,95 @@ export function createStatusRenderer(
 
 /** Hides the line if there is nothing to say. */
 function show(line: HTMLElement, text = ""): void {
-  write(line, text)
+  write(line, withTimes(text))
   line.hidden = text === ""
 }
 
-/** The button, the link that replaces it while its login is open, and why that login has failed. */
+/**
+ * The button, the link that replaces it while its login is open, and why that login has failed.
+ * Only the link belongs to this page. The rest comes from the server, and so survives a reload.
+ */
 class LoginButton {
   readonly #button = byId("log-in")
+  readonly #cancel = byId("cancel")
   readonly #place = byId("place")
+  readonly #link = byId<HTMLAnchorElement>("link")
+  readonly #note = byId("login-note")
   readonly #failure = byId("login-failure")
+  readonly #details = byId("login-details")
   #prompt: LoginPrompt | null = null
-  #frame: TimedDashboardState | null = null
+  /** Why this page's login has ended, if the server can't say. */
+  #ended: { readonly word: string; readonly why: string } | null = null
+  #redraw = (): void => {}
 
-  constructor(logIn: (order: LoginActionRequest) => Promise<LoginPrompt>) {
+  constructor(act: Act) {
+    const send = (order: LoginActionRequest): Promise<void> => {
+      this.#ended = null
+      return act(order)
+        .then((prompt) => (prompt.url === undefined ? undefined : this.#open(prompt)))
+        .catch(({ message }: Error) => this.#end("failed", message))
+        .finally(() => this.#redraw())
+    }
+    this.#cancel.addEventListener("click", () => void send({ do: "cancel" }))
     this.#button.addEventListener("click", () => {
       // A button that is `disabled` would lose the focus.
       if (this.#button.ariaDisabled === "true") return
       this.#button.ariaDisabled = "true"
-      show(this.#failure)
-      void logIn({ do: "log-in", here: LOOPBACK.test(location.hostname) })
-        .then((prompt) => this.#open(prompt))
-        .catch(({ message }: Error) => this.#end(localizedText("failed", { why: message })))
-        .finally(() => (this.#button.ariaDisabled = null))
+      void send({ do: "log-in", here: LOOPBACK.test(location.hostname) }).finally(
+        () => (this.#button.ariaDisabled = null),
+      )
     })
   }
 
   show(frame: TimedDashboardState, isOffered: boolean): void {
-    this.#frame = frame
-    const { login, nowMs } = frame
+    this.#redraw = () => this.show(frame, isOffered)
+    const login = isOffered ? frame.login : undefined
     const beganAtMs = this.#prompt?.beganAtMs ?? Infinity
-    if (!isOffered) this.#end("")
+    if (!isOffered) this.#prompt = this.#ended = null
     else if (login?.beganAtMs === beganAtMs) {
-      if (login.error !== null) this.#end(localizedText("failed", { why: login.error }))
-    } else if (nowMs > beganAtMs) this.#end(localizedText(login ? "replaced" : "restarted"))
+      if (!login.isOpen) this.#prompt = null
+    } else if (frame.nowMs > beganAtMs) this.#end(login ? "replaced" : "restarted")
+    const parts = [this.#button, this.#place, this.#cancel]
+    const focused = parts.find((part) => part.contains(document.activeElement))
     this.#button.hidden = !isOffered || this.#prompt !== null
+    this.#place.hidden = this.#prompt === null
+    this.#cancel.hidden = login?.isOpen !== true
+    if (focused?.hidden === true) (this.#prompt ? this.#link : this.#button).focus()
+    this.#explain(login)
+  }
+
+  #explain({ failure = null, waitsFor = null }: Partial<LoginAttempt> = {}): void {
+    const port = this.#prompt?.busyPort
+    const who = waitsFor?.join(", ") || localizedText("somebody")
+    const usual = port === undefined ? "" : localizedText("busyPort", { port })
+    show(this.#note, waitsFor === null ? usual : localizedText("waitsFor", { who }))
+    // A failure is dated, because the gateway can't see every cause go away.
+    const failed =
+      failure &&
+      localizedText("loginFailed", {
+        time: formatEventTime(failure.atMs),
+        why: failure.said[currentLanguage()],
+      })
+    const own = this.#ended && localizedText(this.#ended.word, this.#ended)
+    show(this.#failure, own ?? failed ?? "")
+    this.#details.hidden = own !== null || failure === null
+    write(this.#details.lastElementChild ?? this.#details, failure?.message ?? "")
   }
 
   #open(prompt: LoginPrompt): void {
-    const link = this.#place.querySelector("a")
-    const code = this.#place.querySelector("b")
     // Only web addresses become a link. An address of another kind could start a program here.
-    if (link === null || code === null || !/^https?:\/\//.test(prompt.url))
-      throw new Error(localizedText("noLink"))
-    const withCode = code.parentElement ?? code
-    link.href = prompt.url
+    if (!/^https?:\/\//.test(prompt.url)) throw new Error(localizedText("noLink"))
+    this.#link.href = prompt.url
+    const code = byId("code")
     code.textContent = prompt.code
+    const withCode = code.parentElement ?? code
     withCode.hidden = prompt.code === null
     this.#prompt = prompt
-    this.#place.hidden = false
-    link.focus()
-    // The message with the result may have come first.
-    if (this.#frame !== null) this.show(this.#frame, this.#frame.mayLogIn === true)
   }
 
-  #end(message: string): void {
-    const hadFocus = this.#place.contains(document.activeElement)
+  #end(word: string, why = ""): void {
     this.#prompt = null
-    this.#place.hidden = true
-    show(this.#failure, message)
-    if (!hadFocus) return
-    this.#button.hidden = false
-    this.#button.focus()
+    this.#ended = { word, why }
   }
 }
 

@@ -4,14 +4,14 @@
  * send them. The messages contain no secrets and no tokens.
  *
  * Each message is complete, so one is enough after the page was asleep or the gateway was
- * restarted.
+ * restarted. A text in each language has `{at:MS}` for a time, which the page shows in its own zone.
  */
 
 /**
  * If a message has another format, the page is older or newer than its server. It then reloads
  * itself instead of showing the message.
  */
-export const FORMAT = 4
+export const FORMAT = 5
 
 /** An open page gets a message at least this often, in ms, so it notices when they stop. */
 export const HEARTBEAT_MS = 10_000
@@ -126,16 +126,23 @@ export interface Refresh {
  * At a gateway, users can only log in. `here` is true if their browser runs on the gateway's
  * machine, where the login page sends its result.
  */
-export interface LoginActionRequest {
-  readonly do: "log-in"
-  readonly here: boolean
-}
+export type LoginActionRequest =
+  | { readonly do: "log-in"; readonly here: boolean }
+  | { readonly do: "cancel" }
 
 export interface LoginAttempt {
   /** Identifies the attempt, by the server's time. */
   readonly beganAtMs: number
-  /** Why it has failed. Null while it is open, and after its success. */
-  readonly error: string | null
+  readonly isOpen: boolean
+  /** While it lacks a quorum, the devices that are known to be missing. Otherwise null. */
+  readonly waitsFor: readonly string[] | null
+  /** Null unless it has failed, and once that no longer matters. */
+  readonly failure: {
+    readonly atMs: number
+    readonly said: Readonly<Record<Language, string>>
+    /** The error's own message, which is in English. */
+    readonly message: string
+  } | null
 }
 
 /** Where the user logs in. */
@@ -143,6 +150,8 @@ export interface LoginPrompt extends Pick<LoginAttempt, "beganAtMs"> {
   readonly url: string
   /** The code that the user has to type in there, or null if the address is enough. */
   readonly code: string | null
+  /** The port of the usual redirect URI, if it is in use and this login has another. */
+  readonly busyPort?: string | undefined
 }
 
 /** A sentence of the story. The page has the words. */
@@ -166,6 +175,7 @@ export type Event =
   | "back"
   | "demoted"
   | "gone"
+  | "inherited"
   | "joined"
   | "local"
   | "lost-quorum"
