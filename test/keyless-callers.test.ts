@@ -299,6 +299,23 @@ test("a caller that has proved an unknown key may send 64 KiB, and one with the 
   expect(await (await ticket)?.echoes(40)).toBe(40)
 })
 
+test("a browser with 100 KiB of cookies for localhost reaches the redirect URI and the dashboard", async () => {
+  const redirect = await loginRedirect()
+  const dashboard = new URL((await served()).gateway.dashboard ?? "")
+  const visits = [
+    [await redirect.call(), "/callback"],
+    [callPort(dashboard.port), dashboard.pathname],
+  ] as const
+
+  const responses = visits.map(async ([socket, path]) => {
+    onTestFinished(() => void socket.destroy())
+    socket.write(`${start(`GET ${path}`)}Cookie: ${"x".repeat(100 * KIB)}\r\n\r\n`)
+    return String(await once(socket, "data")).split(" ")[1]
+  })
+
+  expect(await Promise.all(responses)).toEqual(["200", "200"])
+})
+
 test("a health check that keeps its connection gets every response, and is told when it ends", async () => {
   const socket = callPort(new URL((await served()).gateway.url).port).setEncoding("latin1")
   onTestFinished(() => void socket.destroy())

@@ -24,7 +24,7 @@ test("the gateway answers only a client with a secret, except for its health che
   // Other programs may send anything to this port.
   expect(await say(one, "\u0016\u0003\u0001 hello\r\n\r\n")).toMatch(/^HTTP\/1.1 400 /)
   expect(await say(one, "GET /v1/token HTTP/1.1\r\n\r\n")).toMatch(/^HTTP\/1.1 400 /)
-  const long = `GET / HTTP/1.1\r\nHost: x\r\nA: ${"a".repeat(70_000)}\r\n\r\n`
+  const long = `GET / HTTP/1.1\r\nHost: x\r\nA: ${"a".repeat(125_000)}\r\n\r\n`
   expect(await say(one, long)).toMatch(/431/)
   expect((await one.ask("/v1/status")).status).toBe(200)
 })

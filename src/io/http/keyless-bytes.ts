@@ -13,6 +13,11 @@ import type { Socket } from "node:net"
  */
 const KEEP_ALIVE_BYTES_MAX = 32_768
 const BYTES_MAX = 131_072
+/**
+ * The `maxHeaderSize` of a server that a browser visits on loopback. Cookies ignore ports, so it
+ * gets those of all local servers. Beyond this size it responds with 431, before it stops reading.
+ */
+export const BROWSER_HEADER_BYTES_MAX: number = BYTES_MAX - 8_192
 /** How long a caller has to read its response, in ms. A reset could discard that. */
 const LINGER_MS = 2_000
 

@@ -15,7 +15,7 @@ import {
 import type { AddressInfo } from "node:net"
 
 import { errorCodeOrNull, QuorateError } from "../../../core/base/errors.ts"
-import { limitKeylessBytes } from "../../http/keyless-bytes.ts"
+import { BROWSER_HEADER_BYTES_MAX, limitKeylessBytes } from "../../http/keyless-bytes.ts"
 import { earlierLoginPage } from "./last-page.ts"
 
 /**
@@ -113,7 +113,7 @@ async function listenOnLoopback(
 }
 
 async function listenAt(host: string, port: string, handle: RequestListener): Promise<Server> {
-  const server = createServer(handle)
+  const server = createServer({ maxHeaderSize: BROWSER_HEADER_BYTES_MAX }, handle)
   limitKeylessBytes(server)
   // Don't keep the process alive for a login page that is still open, because the user may have
   // logged in on another device.
