@@ -104,13 +104,20 @@ async function wasOff(stage: Stage): Promise<void> {
   await deskRefreshes(stage)
 }
 
-/** It has failed for long enough to be in a backoff. */
+/**
+ * It has failed for long enough to be in a backoff. The storage is slow when the laptop returns, so
+ * that a request which doesn't wait for it is the faster one with any seed.
+ */
 async function wasOffline(stage: Stage): Promise<void> {
   const { home, laptop } = stage
   laptop.member.offline = true
   await deskRefreshes(stage)
   home.use(laptop)
   await home.runFor(3 * MINUTE_MS)
+  const { scheduler, storage } = home.world
+  if (storage === null) return
+  storage.callMs = 3_000
+  scheduler.schedule(home.nowMs + 10_000, () => (storage.callMs = CALL_MS))
 }
 
 async function lacksStorage(stage: Stage): Promise<void> {
