@@ -33,3 +33,14 @@ jobs:
       - run: npm ci
       # A repeated run keeps its ID, and so its seeds.
       - run: npm run search -- --label "$GITHUB_RUN_ID"
+
+  # A change to the product can silently weaken a search.
+  seeded-bugs:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with: { node-version: 26 }
+      - run: npm ci
+      - run: npm run seeded-bugs
