@@ -7,7 +7,7 @@
 import type { Config, Entry, Index } from "../../core/raft/types.ts"
 import type { SignedEntry } from "../../core/refresh/state/apply-signed.ts"
 import { isStorageWitness, publicKeyFromMemberId } from "../../core/refresh/state/member-id.ts"
-import { findMemberWithSameKey, wasRemoved } from "../../core/refresh/state/members.ts"
+import { findMemberWithSameKey, firstIdOf, wasRemoved } from "../../core/refresh/state/members.ts"
 import type { ClusterState, MemberId, MemberInfo } from "../../core/refresh/types.ts"
 import type { PeerAddress, Transport } from "../../core/ports/transport.ts"
 import type { Contact } from "../../io/wire/admission.ts"
@@ -191,6 +191,12 @@ export class AddressBook {
   /** Returns all members that the log names, whether or not their admission is committed. */
   allMembers({ members }: ClusterState): readonly MemberInfo[] {
     return [...members, ...[...this.#uncommitted.values()].map(({ member }) => member)]
+  }
+
+  /** Returns who has invited a device whose first admission is in the log, but not applied yet. */
+  pendingInviterOf(id: MemberId): MemberId | undefined {
+    const firstId = firstIdOf(publicKeyFromMemberId(id))
+    return this.#uncommitted.values().find(({ member }) => member.id === firstId)?.by ?? undefined
   }
 
   /**
