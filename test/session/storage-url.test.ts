@@ -4,6 +4,7 @@
 
 import { expect, test } from "vitest"
 
+import { describeError } from "../../src/core/status/describe-error.ts"
 import type { Session } from "../../src/index.ts"
 import { type Bucket, startBucket } from "../helpers/bucket.ts"
 import { directory, loggedIn, open, server } from "./profiles.ts"
@@ -122,4 +123,38 @@ test("a renamed host works, and a device that still reaches the old one follows"
 
   old.keyId = "key"
   expect(await refreshAlone(laptop, next.url)).toBeUndefined()
+})
+
+test.for(["/bucket", "/bucket/"])(
+  "a first setup refuses an endpoint that ends in %s, and its corrected URL works",
+  async (end) => {
+    const bucket = await startBucket()
+    const { session } = await loggedIn(await server(), { cluster: clusterAt() })
+
+    const error = await session
+      .setWitnessStorage(`${bucket.url}${end}&region=auto`)
+      .catch((one) => one)
+
+    const corrected = `${bucket.url}&region=auto`
+    expect(error).toMatchObject({ code: "INVALID_OPTIONS", hint: `use the URL "${corrected}"` })
+    expect(describeError(error).text).toContain("bucket's name")
+    expect(bucket.methods).toEqual([])
+    await session.setWitnessStorage(corrected)
+    expect(session.status().storageWitness).toBe("ok")
+  },
+)
+
+test("a second device may use such an endpoint if the witness is already there", async () => {
+  const bucket = await startBucket()
+  const url = `${bucket.url}/bucket`
+  const { session } = await loggedIn(await server(), { cluster: clusterAt(url) })
+  await expect.poll(() => session.status().storageWitness).toBe("ok")
+  const { ticket } = await session.invite()
+  const joined = await open({ profile: directory(), ticket, cluster: clusterAt() })
+  await joined.getToken()
+
+  await joined.setWitnessStorage(url)
+
+  await untilSetUp(session, joined)
+  for (const name of bucket.objects.keys()) expect(name).toMatch(/^\/bucket\/bucket\/key\//)
 })

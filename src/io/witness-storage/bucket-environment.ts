@@ -28,6 +28,20 @@ export function isBucket(url: string): boolean {
   return url.startsWith("s3://")
 }
 
+/**
+ * A provider's console may show an endpoint that ends in the bucket's name, which a request would
+ * then have twice. Returns the URL without that name, or null if the endpoint has none.
+ */
+export function withoutBucketInEndpoint(given: string): string | null {
+  const url = isBucket(given) ? URL.parse(given) : null
+  const endpoint = URL.parse(url?.searchParams.get("endpoint") ?? "")
+  const folders = endpoint?.pathname.split("/").filter(Boolean) ?? []
+  if (url === null || endpoint === null || folders.pop() !== url.hostname) return null
+  url.searchParams.set("endpoint", [endpoint.origin, ...folders].join("/"))
+  url.search = url.search.replaceAll(/%3A|%2F/g, decodeURIComponent)
+  return url.href
+}
+
 export function environmentKeys(): BucketKeys | null {
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = process.env
   const { AWS_SESSION_TOKEN: sessionToken } = process.env
