@@ -187,7 +187,7 @@ function dialogOf({ code, error, question, running, status }: ViewInput): Dialog
   if (error !== null)
     return dialog(card("bad", error.title, error.text, error.actions.map(buttonOf)[0]), "Close")
   if (code !== null) {
-    const text = "On the other device, choose “Join with a code” and enter this one."
+    const text = "On the other device, choose “Join another device” and enter this one."
     return { ...dialog(card("good", "Add a device", text), "Cancel"), code }
   }
   if (running === null || running === "open") return dialog(card("off", ""), "")

@@ -26,7 +26,7 @@ async function pair(desktop: Desktop, inviter: string, newcomer: string) {
   await desktop.click(inviter, "Add a device")
   await desktop.click(inviter, "Copy code")
   await desktop.shows(inviter, /^Copied$/m)
-  await desktop.click(newcomer, "Join with a code")
+  await desktop.click(newcomer, "Join another device")
   await desktop.shows(newcomer, /^Join$/m)
   await desktop.press(newcomer, "ctrl+v")
   await desktop.shows(newcomer, /^Code (?:\w{4}-){3}\w{4}$/m)
@@ -49,7 +49,7 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   await callApi(desktop, "Laptop")
 
   // A mistyped code and a cancelled invitation do no harm.
-  await desktop.click("Desktop", "Join with a code")
+  await desktop.click("Desktop", "Join another device")
   await desktop.shows("Desktop", /^Join$/m)
   await desktop.press("Desktop", "1", "2", "3", "Return")
   await desktop.shows("Desktop", /code is wrong/)

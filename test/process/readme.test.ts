@@ -212,8 +212,8 @@ test("the whole client logs in, links, lists, removes and signs out, in 40 lines
   const [desk, laptop] = [await promptsOf(device(program)), await promptsOf(device(program))]
   const link = async (): Promise<string> => {
     const [ticket = ""] = /^[A-Z\d]{40,}$/m.exec(await desk("Link")) ?? []
-    await expect.poll(() => laptop("")).toContain("Join with a code")
-    await laptop("Join with a code")
+    await expect.poll(() => laptop("")).toContain("Join another device")
+    await laptop("Join another device")
     return laptop(ticket)
   }
 
@@ -223,7 +223,7 @@ test("the whole client logs in, links, lists, removes and signs out, in 40 lines
   await expect.poll(() => laptop("")).toMatch(/: Connected\n.*: This device\n(?!.*storage:)/)
   expect(await laptop("Call")).toMatch(/^200\n/)
 
-  expect(await laptop("Sign out")).toMatch(/Signed out[^]*Log in \| Join with a code/)
+  expect(await laptop("Sign out")).toMatch(/Signed out[^]*Join another device \| Log in/)
   await link()
   await expect.poll(() => desk("")).toMatch(/: Connected\n.*Remove/)
   const [remove = ""] = /Remove \S+/.exec(await desk("")) ?? []
