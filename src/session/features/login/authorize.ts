@@ -47,6 +47,7 @@ import { runInteractiveLogin, customResultPageRenderer, chooseLoginFlow } from "
 import { parsePastedAddress } from "./remote-browser.ts"
 import { LOGIN_TIMEOUT_MS } from "./time-limit.ts"
 import type { KeepAccessToken } from "../../contracts/handover-types.ts"
+import { revokesGrantsSeparately } from "../../profile/standby/matching.ts"
 import type { RequestedAccess } from "./given-tokens.ts"
 
 /** What a login asks the server for, and what becomes of its tokens. */
@@ -88,6 +89,8 @@ export interface AttemptDependencies {
   readonly inbox: RedirectInbox
   readonly queue: AnswerQueue
   readonly keepAccessToken?: KeepAccessToken | undefined
+  /** See `LogoutWatch`. If it returns true, the login's signal has aborted. */
+  readonly hasLoggedOut?: (() => boolean) | undefined
 }
 
 /** Makes the plan, then asks the user, all within the login's time limit. */
@@ -162,7 +165,7 @@ class LoginAttempt {
       { ...options, ...asks, parameters },
       async () => {
         await this.#dependencies.queue.turn(hasLeft)
-        if (this.#newerLogin() !== null) needless.abort()
+        if (this.#hasLoggedOut() || this.#newerLogin() !== null) needless.abort()
       },
     )
     try {
@@ -172,11 +175,11 @@ class LoginAttempt {
         throw error
       })
       unsubscribe()
-      await this.#takeAlone(response)
+      if (!this.#hasLoggedOut()) await this.#takeAlone(response)
       return await this.#store(response, server)
     } catch (error) {
       const newer = this.#newerLogin()
-      if (newer === null || this.#ended.aborted) {
+      if (this.#hasLoggedOut() || newer === null || this.#ended.aborted) {
         await this.#showEnd(isDeclined(error) ? "declined" : "failed")
         throw error
       }
@@ -186,6 +189,10 @@ class LoginAttempt {
       unsubscribe()
       leaveQueue()
     }
+  }
+
+  #hasLoggedOut(): boolean {
+    return this.#dependencies.hasLoggedOut?.() === true
   }
 
   /** Returns the token of a login that was made after this one had begun, or null. */
@@ -240,7 +247,10 @@ class LoginAttempt {
   async #revoke(text: string): Promise<void> {
     const parsed = readTokenImport(JSON.parse(text), true)
     const { asks, provider, revokesUnused } = this.#plan
-    if (parsed.ok && revokesUnused)
+    // After a sign-out, other computers still use their login, and the user may log in again.
+    const mayRevoke =
+      revokesUnused && (!this.#hasLoggedOut() || revokesGrantsSeparately(provider.settings))
+    if (parsed.ok && mayRevoke)
       await requestsOf(this.#dependencies).revoke(
         provider,
         parsed.value.tokens.refreshToken,

@@ -110,7 +110,7 @@ describe("with a bucket", () => {
     read.mockReturnValue({ state: "open", leftMs: 0, isHeld: false })
     const waiting = epoch()
 
-    await expect.poll(() => withoutMember.mock.results[0]?.value).toBeInstanceOf(Promise)
+    await expect.poll(() => withoutMember.mock.results[0]?.value instanceof Promise).toBe(true)
     profileAskNotes(profile).save("done")
     read.mockRestore()
     expect(await waiting).toBe(1)
