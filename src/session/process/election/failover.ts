@@ -247,11 +247,6 @@ export class PrimaryProxy extends Announcer<CoordinatorEvent> implements Coordin
     await this.#currentOrNext()
   }
 
-  /** The former name of `readNews`, which one test still calls. */
-  catchUp(): Promise<void> {
-    return this.readNews()
-  }
-
   async readNews(): Promise<void> {
     return this.#current?.readNews()
   }
