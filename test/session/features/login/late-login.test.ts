@@ -2,9 +2,13 @@
 
 // A login that is in progress when the user logs out or signs out on the same device.
 
+import { existsSync } from "node:fs"
+import { join } from "node:path"
+
 import { expect, onTestFinished, test, vi } from "vitest"
 
 import type { LoginOptions, Session } from "../../../../src/index.ts"
+import { deleteProfile } from "../../../../src/admin/reset.ts"
 import { resolveLoginServer } from "../../../../src/io/oauth/login/login.ts"
 import { authorize } from "../../../../src/session/features/login/authorize.ts"
 import {
@@ -179,4 +183,17 @@ test("a standby login doesn't undo a second logout without a quorum", async () =
 
   expect(await failure).toMatchObject(CANCELLED)
   await expectLoggedOut(laptop)
+})
+
+test("a reset deletes the file that tells of a logout", async () => {
+  const profile = directory()
+  const session = await app(await mockedServer(), profile)
+  await session.logout()
+  await session.close()
+  expect(existsSync(join(profile, "logged-out"))).toBe(true)
+
+  const { signal } = new AbortController()
+  await deleteProfile(profile, { beforeDeleting: () => {}, epoch: null, signal })
+
+  expect(existsSync(join(profile, "logged-out"))).toBe(false)
 })
