@@ -22,6 +22,7 @@ import {
 import type { Advice } from "../../../core/status/advice-types.ts"
 import { mayEndOthersLogin } from "../../../core/status/devices.ts"
 import { describeStage, reasonOf, type StageDescription } from "../../../core/status/describe.ts"
+import { loginNameOf } from "../../../core/status/login-name.ts"
 import { type Reason, stageTexts } from "../../../core/status/texts.ts"
 import { actionIsLogin } from "../../../core/status/traits.ts"
 import { permanentFailureOf } from "../../../core/status/fail-fast.ts"
@@ -180,7 +181,8 @@ function withoutQuorum(status: ClusterStatus): ClusterStatus {
 /** Adds to a command's `NO_QUORUM` what the status knows about its cause. */
 export function withQuorumProblem(error: unknown, status: () => ClusterStatus): unknown {
   if (!isQuorateError(error) || error.code !== "NO_QUORUM") return error
-  if (error.problem !== undefined) return error
+  // The member has named the storage itself, and `describeError` may offer to join again.
+  if (error.problem !== undefined) return changedError(error, { login: loginNameOf(status()) })
   const waiting = withoutQuorum(status())
   const found = quorumProblemOf(waiting)
   if (found.problem === undefined) return error

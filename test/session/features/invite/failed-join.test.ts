@@ -5,7 +5,13 @@ import { execFileSync } from "node:child_process"
 
 import { expect, onTestFinished, test, vi } from "vitest"
 
-import { describeError, describeStage, type StageAction } from "../../../../src/index.ts"
+import { hasQuorumAlone } from "../../../../src/core/status/alone.ts"
+import {
+  describeError,
+  describeStage,
+  type Session,
+  type StageAction,
+} from "../../../../src/index.ts"
 import { parseTicket, type Ticket, ticketText } from "../../../../src/io/crypto/ticket.ts"
 import { directory, loggedIn, login, open, server } from "../../profiles.ts"
 
@@ -21,9 +27,17 @@ async function home() {
   const as = await server()
   const { session: desk } = await loggedIn(as, { cluster: { listen: [], witnessStorage: URL } })
   const provider = { issuer: as.issuer, clientId: as.clientId }
-  const laptop = await open({ profile: directory(), provider, cluster: { listen: [] } })
+  const profile = directory()
+  const laptop = await open({ profile, provider, cluster: { listen: [] } })
   const { ticket } = await desk.invite()
-  return { as, desk, laptop, path: `${host}/ada.git`, ticket }
+  return { as, desk, laptop, path: `${host}/ada.git`, profile, ticket }
+}
+
+/** @returns the device's ID, once it votes beside the storage. */
+async function link(device: Session, ticket: string): Promise<string> {
+  const { id } = await device.join(ticket, { cluster: { witnessStorage: URL } })
+  await expect.poll(() => hasQuorumAlone(device.status()), { timeout: 60_000 }).toBe(true)
+  return id
 }
 
 const changed = (ticket: string, changes: Partial<Ticket>): string =>
@@ -97,4 +111,28 @@ test("a ticket that seems expired is called so, unless its inviter accepts it", 
   await laptop.perform(join!, { ticket, witnessStorage: URL })
 
   expect(await laptop.getToken()).toMatchObject({ epoch: 1 })
+})
+
+test("a device that is removed through the storage can't repeat its join", SLOW, async () => {
+  const { desk, laptop, ticket } = await home()
+  const id = await link(laptop, ticket)
+
+  await desk.removeMember(id)
+
+  await expect(laptop.join(ticket)).rejects.toMatchObject({ code: "ALREADY_INITIALIZED" })
+})
+
+test("a device that is shut out can press the button of a failed invitation", SLOW, async () => {
+  const { desk, laptop, profile, ticket } = await home()
+  const id = await link(laptop, ticket)
+  await laptop.close()
+  await desk.removeMember(id)
+  await desk.getToken({ mode: "force", timeoutMs: 60_000 })
+  const again = await open({ profile })
+  await again.catchUp()
+  const [button] = await buttonsAfter(again.invite())
+
+  await again.perform(button!, { ticket: (await desk.invite()).ticket, witnessStorage: URL })
+
+  expect(await again.getToken()).toMatchObject({ epoch: 1 })
 })
