@@ -7,6 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 
 import { QuorateError } from "../../../src/core/base/errors.ts"
 import { systemClock } from "../../../src/io/machine/clock.ts"
+import { VOTE_LEVEL } from "../../../src/io/machine/ipc/ipc-protocol.ts"
 import { IpcClient, isValid } from "../../../src/member/remote/ipc-client.ts"
 import type { CommandName } from "../../../src/core/ports/commands.ts"
 import type { Coordinator } from "../../../src/core/ports/coordinator.ts"
@@ -41,6 +42,22 @@ test.each(Object.keys(EXAMPLES) as CommandName[])(
     expect(run.mock.calls).toEqual([[command, argument]])
   },
 )
+
+test("an IPC client doesn't let an older primary process admit a device that needs a vote", async () => {
+  const { path, member } = await serveMember()
+  const link = Object.assign(await linkTo(path), { level: VOTE_LEVEL - 1 })
+  const client = new IpcClient({ link, clock: systemClock, lost: () => {}, successor: () => {} })
+  onTestFinished(() => client.close())
+  const run = vi.spyOn(member, "run")
+  const { newcomer } = EXAMPLES.admit.argument
+
+  await expect(client.run("admit", { newcomer, vote: true })).rejects.toMatchObject({
+    problem: "third_device",
+  })
+  await client.run("admit", { newcomer, vote: false })
+
+  expect(run.mock.calls).toEqual([["admit", { newcomer, vote: false }]])
+})
 
 test("an IPC client passes on that a confirmation should fail fast", async () => {
   const { coordinator, member } = await guest()

@@ -1,0 +1,61 @@
+// `quorate invite` beside a background process, with a real git. A ticket may not name a path.
+
+import { execFileSync } from "node:child_process"
+import { renameSync } from "node:fs"
+import { join } from "node:path"
+
+import { expect, test } from "vitest"
+
+import type { MemberStatus } from "../../../src/session/contracts/types.ts"
+import { lab, type Lab } from "./quorate.ts"
+
+const URL = "https://storage.invalid/ada.git"
+const LOOPBACK = ["--listen", "127.0.0.1:0"]
+
+async function runningDesk(): Promise<{ readonly one: Lab; readonly repository: string }> {
+  const one = await lab()
+  const repository = join(one.directory, "ada.git")
+  execFileSync("git", ["init", "-q", "--bare", repository])
+  one.hasOwnProcesses = true
+  one.environment = {
+    GIT_CONFIG_PARAMETERS: `'url.${one.directory}/.insteadOf=https://storage.invalid/'`,
+  }
+  await one.loggedIn()
+  await one.start("run", "--json").prints(/"event":"started"/)
+  expect(await one.run("witness", URL)).toMatchObject({ code: 0 })
+  return { one, repository }
+}
+
+test("a third computer gets a vote only with --vote", { tags: "long" }, async () => {
+  const { one } = await runningDesk()
+  const link = async (name: string, ...flags: readonly string[]): Promise<string> => {
+    const { stderr, stdout } = await one.run("invite", ...flags)
+    const at = ["--profile", join(one.directory, name), "--name", name, "--key", "file"]
+    const joined = await one.run("join", stdout.trim(), "--yes", ...LOOPBACK, ...at)
+    expect(joined.code, joined.stderr).toBe(0)
+    return stderr
+  }
+
+  expect(await link("laptop")).not.toContain("vote")
+  expect(await link("container")).toContain("add --vote")
+  expect(await link("studio", "--vote")).toContain("needs all voting devices")
+
+  const members = (await one.json("devices")).value["members"] as unknown as MemberStatus[]
+  const voters = members.filter(({ role }) => role === "voter").map(({ name }) => name)
+  expect(voters).toEqual(expect.arrayContaining(["laptop", "studio", "storage"]))
+  expect(members.find(({ name }) => name === "container")?.role).toBe("learner")
+})
+
+test("`invite` and `status` say if the ticket's storage fails", { tags: "long" }, async () => {
+  const { one, repository } = await runningDesk()
+  const tickets = async (): Promise<unknown> => (await one.json("status")).value["tickets"]
+  renameSync(repository, `${repository}.away`)
+
+  const { code, stderr, stdout } = await one.run("invite")
+
+  expect(code, stderr).toBe(0)
+  expect(stdout).toMatch(/^QUORATE2/)
+  await expect.poll(tickets, { interval: 500 }).toHaveProperty("0.storage_failure")
+  expect((await one.run("status")).stdout).toContain("Its storage fails")
+  expect((await one.run("invite")).stderr).toContain("keeps trying")
+})
