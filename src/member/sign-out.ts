@@ -14,6 +14,7 @@ import type { CommandArgument } from "../core/ports/commands.ts"
 import { BARRIER } from "../core/refresh/barrier.ts"
 import { isStorageWitness } from "../core/refresh/state/member-id.ts"
 import { isOlder } from "../core/refresh/types.ts"
+import { isStillThatLogin, loginNameOf } from "../core/status/login-name.ts"
 import { type SignOutRisk, signOutRisksOf } from "../core/status/sign-out-risks.ts"
 import { notOffered, riskChanged } from "../core/status/still-offered.ts"
 import { eraseAfterLeaving, isWorkerRunning, mayHaveOnlyPair, mustRevoke } from "./erase.ts"
@@ -39,8 +40,7 @@ const LOOK_MS = 100
 
 export async function signOut(options: SignOutOptions, request: Request): Promise<void> {
   const { context, login, membership, replicatedLog } = options.member
-  const { views } = replicatedLog.parts
-  const { epoch } = views.writtenState ?? views.applied
+  throwIfOtherLogin(options.member, request)
   try {
     await signOutProperly(options, request)
   } catch (error) {
@@ -50,14 +50,19 @@ export async function signOut(options: SignOutOptions, request: Request): Promis
     const risks = await risksOf(options)
     const signOutRisks = risks.join(" ")
     if (request.force !== true) throw changedError(error, { signOutRisks })
-    if (request.risks !== undefined && (views.applied.pair?.epoch ?? 0) > epoch)
-      throw notOffered("sign-out")
+    // The attempt may have brought a newer login. A logout raises the epoch too.
+    if (replicatedLog.parts.views.applied.pair !== null) throwIfOtherLogin(options.member, request)
     if (!risks.every((risk) => accepts(request, risk)))
       throw changedError(riskChanged("sign-out"), { signOutRisks })
     await abandon(options.member)
   }
   if (membership.isRemoved || accepts(request, "revocation")) login.pendingRevocations.giveUp()
   login.loginRunner.changes.notify()
+}
+
+function throwIfOtherLogin(member: Member, { login }: Request): void {
+  if (login !== undefined && !isStillThatLogin(login, loginNameOf(member.status())))
+    throw notOffered("sign-out")
 }
 
 function accepts({ force, risks }: Request, risk: SignOutRisk): boolean {
@@ -80,6 +85,7 @@ async function signOutProperly(options: SignOutOptions, request: Request): Promi
     const isLast = isQuorateError(error) && error.problem === "only_device"
     if (!isLast || request.refusesLast === true) throw error
   }
+  member.context.spareStandbyGrant?.()
   await options.logOut()
   await finishRevocations(member, mayGiveUp)
   await eraseEndedLogin(options, mayGiveUp)
@@ -191,7 +197,7 @@ function hasUnappliedRefresh({ context: { self }, replicatedLog }: Member): bool
 function revocationPending(): QuorateError {
   const message = "the authorization server hasn't confirmed a revocation, which needs its token"
   return new QuorateError("DECLINED", "refused", message, {
-    hint: "try again later, or revoke the grant at the provider and pass `force`",
+    hint: "try again later, or revoke the grant at the provider and sign out anyway",
     problem: "revocation_pending",
   })
 }
@@ -199,7 +205,7 @@ function revocationPending(): QuorateError {
 function oldLoginPending(): QuorateError {
   const message = "this device was removed, but has tokens that the other devices may lack"
   return new QuorateError("HOLDS_TURN", "refused", message, {
-    hint: "if the other devices get new tokens, pass `force`",
+    hint: "if the other devices get new tokens, sign out anyway",
     problem: "old_login_pending",
   })
 }
@@ -207,7 +213,7 @@ function oldLoginPending(): QuorateError {
 function storageNotCleaned(problem: string | undefined): QuorateError {
   const message = "the login has ended, but the storage witness still has its refresh token"
   return new QuorateError("NO_QUORUM", "retryable", message, {
-    hint: "try again when the storage works, or pass `force`",
+    hint: "try again when the storage works, or sign out anyway",
     problem,
   })
 }

@@ -85,7 +85,7 @@ export const EXAMPLES: Examples = {
   renounce: { argument: {}, answer: undefined },
   leave: { argument: {}, answer: undefined },
   "sign-out": {
-    argument: { force: true, risks: ["quorum"], refusesLast: true },
+    argument: { force: true, login: "key 1", risks: ["quorum"], refusesLast: true },
     answer: undefined,
   },
   remove: { argument: { member: "m.2", holderIsGone: true }, answer: true },
