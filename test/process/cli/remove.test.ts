@@ -3,7 +3,7 @@ import { join } from "node:path"
 import { expect, test } from "vitest"
 
 import { untilUnused } from "../../helpers/folders.ts"
-import { deskAndPhone, runningDevices } from "./devices.ts"
+import { deskAndPhone, invitedLaptop, runningDevices } from "./devices.ts"
 import { type JsonObject, lab } from "./quorate.ts"
 
 const errorOf = (value: JsonObject): JsonObject => value["error"] as JsonObject
@@ -104,6 +104,34 @@ test(
     expect(members.value["members"]).toMatchObject([{ id: phone.id, role: "voter" }])
     expect(newer).toMatchObject({ code: 0, value: { generation: 2, source: "refresh" } })
     expect(alone).toMatchObject({ code: 6, value: { error: { code: "LAST_VOTER" } } })
+  },
+)
+
+test(
+  "without a quorum, `leave` erases the tokens only with --force, and never on the last device",
+  { tags: "long" },
+  async () => {
+    const one = await lab({ accessTokenTtlSeconds: 3_600 })
+    const { clientId, issuer } = one.server
+    await one.run("init", "--issuer", issuer, "--client-id", clientId)
+    await one.runWithInput(JSON.stringify(await one.server.mint()), "login", "--import", "-")
+    const last = await one.json("leave", "--force")
+    const laptop = await invitedLaptop(one)
+    await untilUnused(one.profile)
+
+    const unattended = await one.json("leave", ...laptop)
+    const kept = await one.run("token", ...laptop)
+    const forced = await one.run("leave", "--force", ...laptop)
+    const token = await one.json("token", ...laptop)
+
+    expect(last).toMatchObject({ code: 6, value: { error: { code: "LAST_VOTER" } } })
+    expect(errorOf(unattended.value)).toMatchObject({
+      code: "NO_QUORUM",
+      hint: expect.stringContaining("--force"),
+    })
+    expect(kept.code).toBe(0)
+    expect(forced).toMatchObject({ code: 0, stderr: expect.stringContaining("erases") })
+    expect(token.value).toMatchObject({ error: { code: "NOT_A_MEMBER" } })
   },
 )
 

@@ -1,10 +1,13 @@
 /**
  * `leave`: takes this device out of the cluster. The cluster decides whether the other devices can
- * continue without it.
+ * continue without it. Without a quorum, only the user can decide that.
  */
 
-import type { MemberStatus } from "#api/types"
+import { describeError } from "#api/describe-error"
+import type { MemberStatus, Session } from "#api/types"
+import { signOutWith } from "#plugin/handover"
 import {
+  confirmed,
   type RequireConfirmation,
   runWithConfirmation,
   isUnattended,
@@ -16,25 +19,50 @@ import {
   waitForClusterState,
   withSession,
 } from "../../with-session.ts"
-import { REVOCATION_FAILED } from "../login/logout.ts"
-import { quotedNames } from "#base/errors"
+import { isQuorateError, quotedNames, refusedError, withErrorMessage } from "#base/errors"
 
-export async function leave(context: Context): Promise<void> {
+export async function leave(
+  context: Context,
+  { force = false }: { readonly force?: boolean },
+): Promise<void> {
   const { output, profile, signal } = context
   requireProfile(profile)
-  await runWithConfirmation(context, isUnattended(), (agree) =>
+  const isProper = await runWithConfirmation(context, force || isUnattended(), (agree) =>
     withSession(context, async (session) => {
       await waitForClusterState(session, signal, FIND_DEVICES_MS)
       const status = session.status()
       agreeToLeave(status.members.find(({ self }) => self)?.id, status, agree)
-      await session.leave()
-      if (session.status().unendedSince !== undefined) output.note(REVOCATION_FAILED)
+      return leaveOrAsk(session, context, force)
     }),
   )
   output.answer(
     { left: true },
-    "This device has left, and the others continue. You can delete its profile.",
+    isProper
+      ? "This device has left, and the others continue. You can delete its profile."
+      : "This device has erased its tokens, and you can delete its profile. If another device still lists it, run `quorate remove` there.",
   )
+}
+
+/** @returns false if the user has accepted a risk. */
+async function leaveOrAsk(session: Session, context: Context, force: boolean): Promise<boolean> {
+  try {
+    await signOutWith(session, { refusesLast: true })
+    return true
+  } catch (error) {
+    const action = describeError(error).actions.find(({ type }) => type === "sign-out")
+    if (!isQuorateError(error) || action === undefined) throw error
+    const { login, risks = [], warning } = action
+    if (!force && isUnattended()) {
+      const hint = `try again later, or add --force. ${warning}`
+      throw withErrorMessage(error, `${error.message}; nothing was changed`, hint)
+    }
+    const text = `This device can't leave now: ${error.message}.\n${warning}`
+    if (force) context.output.note(text)
+    else if (!(await confirmed(`${text}\nLeave anyway?`, context.signal)))
+      throw refusedError("DECLINED", "nothing was changed")
+    await signOutWith(session, { force: true, refusesLast: true, ...(!force && { login, risks }) })
+    return false
+  }
 }
 
 interface Cluster {
