@@ -3,7 +3,7 @@ import { expect, test } from "vitest"
 import { hintFor, type Seen } from "../examples/desktop/slint/demo/guide.ts"
 import { historyAfter } from "../examples/desktop/token-view.ts"
 import { taskOf, type View, viewOf, type ViewInput } from "../examples/desktop/view.ts"
-import type { ClusterStatus } from "../src/index.ts"
+import { type ClusterStatus, describeError, QuorateError } from "../src/index.ts"
 import { INITIAL_CLUSTER_STATUS } from "../src/io/wire/status-fields.ts"
 
 const NAMES = ["Laptop", "Desktop", "Studio"]
@@ -76,4 +76,16 @@ test.each<[Partial<ClusterStatus>, string, string]>([
   )
 
   expect(hintFor(devices).title).toBe(title)
+})
+
+test("the desktop example tells its own sign-out from the button of a failed one", () => {
+  const error = describeError(new QuorateError("NO_QUORUM", "retryable", "", { signOutRisks: "" }))
+  const state = { ...IDLE, error, status: READY }
+  const input = { ...state, device: "Studio", history: null, nowMs: 0, question: null }
+  const { action, value } = viewOf(input).dialog.button
+
+  expect([taskOf("sign-out", "", state), taskOf(action, value, state)]).toEqual([
+    "sign-out",
+    error.actions[0],
+  ])
 })

@@ -127,7 +127,8 @@ function bannerOf({ running, status }: ViewInput): Banner {
 }
 
 function buttonOf({ label, members = [], type }: StageAction): Button {
-  return button(label, type, members.join(" "))
+  // The value tells "Sign out anyway" from the application's own button.
+  return button(label, type, type === "sign-out" ? "anyway" : members.join(" "))
 }
 
 /** The task of a button. A window can only choose among those that it was given. */
@@ -136,7 +137,8 @@ export function taskOf(
   value: string,
   { error, status }: AccountState,
 ): Task | undefined {
-  if (action === "open" || action === "invite" || action === "sign-out") return action
+  if (action === "open" || action === "invite") return action
+  if (action === "sign-out" && value === "") return action
   const stage = status && describeStage(status)
   return [error, stage, stage?.advice, ...(status === null ? [] : describeDevices(status))]
     .flatMap((description) => description?.actions ?? [])
