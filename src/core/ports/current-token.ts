@@ -27,7 +27,7 @@ export interface CurrentToken {
   readonly generation: Generation
   readonly epoch: Epoch
   readonly scope: string | null
-  /** See `Token.subject`. Also absent if 0.15.0 runs the member or has saved the token. */
+  /** See `Token.subject`. Also absent if 0.15.0 has saved the token. */
   readonly subject?: string | undefined
   /** See `Token.issuer`. */
   readonly issuer?: string | undefined
