@@ -18,21 +18,21 @@ const INDEX = "src/index.ts"
  */
 const TASKS: Readonly<Record<string, string>> = {
   "Main calls": `openSession session.ensureLogin session.fetch session.getToken session.status
-    session.subscribe session.logout session.close`,
-  Devices: `session.invite session.join session.setWitnessStorage session.removeMember session.signOut session.leave
+    session.subscribe session.signOut session.logout session.close`,
+  Devices: `session.invite session.join session.setWitnessStorage session.removeMember session.leave
     session.becomeWitness session.harden session.suspend session.resume InviteOptions OpenInvitation
     InvitationEnd InvitedMember PairingAttempt Joiner JoinSessionOptions RemovalOptions Removal`,
-  Repair: `session.takeOver session.recover session.setProvider RecoverOptions ProviderChange`,
+  Status: `describeStage describeDevices session.perform StageDescription DeviceDescription StageAction
+    PerformOptions ClusterStatus Stage MemberStatus IfClosed
+    SessionEvent AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
+    Reason`,
   Errors: `ErrorKind QuorateError isQuorateError describeError ErrorCode PendingRefreshError`,
   "Session options": `SessionOptions ProviderOptions ClusterOptions KeyHolder Session`,
   Tokens: `session.idToken session.peekToken session.for GetTokenOptions Token IdTokenOptions IdToken
     TokenTarget ViewOptions TargetSession requestHeaders RequestLine`,
   Logins: `session.login session.catchUp session.takeRedirect EnsureLoginOptions LoginOptions LoginStep ServerTokens
     TokenResponse LogoutOptions LoginEnd`,
-  Status: `describeStage describeDevices session.perform StageDescription DeviceDescription StageAction
-    PerformOptions ClusterStatus Stage MemberStatus IfClosed
-    SessionEvent AttemptEvent StageStatus stageTexts StageTexts AllStageTexts OwnTexts Language
-    Reason`,
+  Repair: `session.takeOver session.recover session.setProvider RecoverOptions ProviderChange`,
   "Custom pairing": `session.leaveTicket session.admitMember joinCluster JoinClusterOptions JoinStep Joined
     Inviter prepareJoin JoinOptions Joining Newcomer`,
   "Sessions without a profile": `GatewaySessionOptions FollowerSessionOptions FollowedTool
@@ -41,7 +41,7 @@ const TASKS: Readonly<Record<string, string>> = {
 const INTRODUCTIONS: Readonly<Record<string, string>> = {
   Devices:
     "To add a device, call `session.invite()` on one that has the login. On the new device, pass " +
-    "the invitation's `ticket` to [`openSession`](#opensession).",
+    "the invitation's `ticket` to `session.join`.",
   Repair:
     "quorate recovers from most failures by itself. These calls are for those that need a " +
     "decision: see [Troubleshooting](../troubleshooting.md).",

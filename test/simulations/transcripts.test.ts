@@ -36,11 +36,13 @@ test.for(Object.entries(SECTIONS))("Architecture quotes the %s in its order", ([
 
 test("each function that the tour names is declared in the file that it names", () => {
   const tour = Object.values(SECTIONS).map(section).join("")
-  const named = [...tour.matchAll(/`(#?\w+)`\s\(`([\w/-]+\.ts)`\)/g)]
-  const missing = named.filter(([, name, path]) => {
-    const declaration = new RegExp(`(?:function|class|interface|^ ) ${name}\\b`, "m")
-    return !declaration.test(read(`src/${path}`))
-  })
+  const named = [...tour.matchAll(/`(#?\w+(?:\.#?\w+)?)`\s\(`([\w/-]+\.ts)`\)/g)]
+  const missing = named.filter(([, names = "", path]) =>
+    names.split(".").some((name) => {
+      const declaration = new RegExp(`(?:function|class|interface|^ |^  async) ${name}\\b`, "m")
+      return !declaration.test(read(`src/${path}`))
+    }),
+  )
 
   expect(named.length).toBeGreaterThan(20)
   expect(missing.map(([text]) => text)).toEqual([])
