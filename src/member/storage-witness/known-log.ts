@@ -2,8 +2,9 @@
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import type { PersistedState } from "../../core/raft/types.ts"
+import { wasRemoved } from "../../core/refresh/state/members.ts"
 import { hasLoginEndedIn, isReplacedIn } from "../../core/refresh/state/stored-use.ts"
-import type { ClusterState, TokenPair } from "../../core/refresh/types.ts"
+import type { ClusterState, MemberId, TokenPair } from "../../core/refresh/types.ts"
 import type { LogViews } from "../raft/views.ts"
 
 export class KnownLog {
@@ -25,6 +26,14 @@ export class KnownLog {
   hasLoginEnded(views: LogViews): boolean {
     const state = this.state(views)
     return state !== null && hasLoginEndedIn(state, views.applied)
+  }
+
+  /** True if the member is removed and has no vote, so that the witness would send it nothing. */
+  hasDropped(id: MemberId, views: LogViews): boolean {
+    const { entries, snapshot } = this.disk
+    const { config } = entries.findLast((entry) => entry.type === "config") ?? snapshot
+    const state = config.voters.includes(id) ? null : this.state(views)
+    return state !== null && wasRemoved(state, id)
   }
 
   /** See `isReplacedIn`. */
