@@ -3,6 +3,7 @@
 
 import { expect, test } from "vitest"
 
+import { Scenario } from "../../cluster/simulate/scenario/scenario.ts"
 import { describeError, describeStage } from "../../src/index.ts"
 import { twoDevices } from "./standby-household.ts"
 
@@ -49,8 +50,32 @@ test("once the other device has signed out, the last one logs out", async () => 
   await home.finish(desk.application.session.signOut())
 
   expect(desk.status().cause).toBe("logged_out")
-  expect(describeStage(desk.status())).toMatchObject(SIGNED_OUT)
-  expect(describeStage(desk.status()).actions[0]).not.toHaveProperty("warning")
+  // The other device may have logged in since.
+  expect(describeStage(desk.status())).toMatchObject(HAS_LEFT)
+})
+
+test("a device that was left alone warns before a login, and offers to join", async () => {
+  const { desk, home, laptop } = await twoDevices()
+  const { session } = desk.application
+  await home.finish(laptop.application.session.signOut())
+  home.world.server.revoke(home.family)
+
+  const error = await home.getToken(desk, { mode: "force" }).catch((failure: unknown) => failure)
+
+  expect(describeError(error).actions).toMatchObject(HAS_LEFT.actions)
+  expect(describeStage(session.status()).actions).toMatchObject(HAS_LEFT.actions)
+  const ofOldError = session.perform({ type: "login", label: "Log in", unprompted: true })
+  await expect(home.finish(ofOldError)).rejects.toMatchObject({ problem: "risk_changed" })
+})
+
+test("a device that never had another one logs in without a warning", async () => {
+  const home = await Scenario.withDevices({ invited: [] })
+  const { session } = home.device(0).application
+
+  await home.finish(session.signOut())
+
+  expect(describeStage(session.status())).toMatchObject(SIGNED_OUT)
+  expect(describeStage(session.status()).actions[0]).not.toHaveProperty("warning")
 })
 
 test.for(["desk", "laptop"] as const)(

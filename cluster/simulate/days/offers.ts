@@ -63,7 +63,11 @@ export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): 
   if ((await needToken(day, device)) !== null) return
   // Some actions are offered only after a long wait.
   if ((await needToken(day, device)) !== null) return
-  const offers = (): readonly StageAction[] => describeStage(day.screenOf(device).status).actions
+  // In a day, a removed device makes no ticket.
+  const offers = (): readonly StageAction[] =>
+    describeStage(day.screenOf(device).status).actions.filter(
+      ({ type, warning }) => type !== "join" || warning !== undefined,
+    )
   const excuses = day.excuses(device)
   const isBlocked =
     excuses.includes(HOLDER_AWAY) && !excuses.includes(NO_QUORUM) && day.judge.hasLogin(device.name)

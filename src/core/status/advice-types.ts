@@ -66,6 +66,7 @@ export interface AdviceMember extends StageMember {
 export interface AdviceStatus extends StageStatus {
   readonly members: readonly AdviceMember[]
   readonly epoch?: Epoch | undefined
+  readonly wasLinked?: boolean | undefined
   readonly formerId?: MemberId | undefined
   readonly unendedSince?: number | undefined
   readonly quorum?: boolean | undefined

@@ -53,11 +53,13 @@ export const namesOf = (members: readonly AdviceMember[]): readonly string[] => 
 ]
 
 /**
- * True if this device has signed out, and others still have the login. A server that allows one
+ * True if this device has parted from others, which may still have a login. A server that allows one
  * grant for each user revokes theirs when this device logs in.
  */
-export function mayEndOthersLogin(status: Pick<AdviceStatus, "hasLeft" | "members">): boolean {
-  return status.hasLeft === true && otherDevices(status).some(isFull)
+export function mayEndOthersLogin(
+  status: Pick<AdviceStatus, "hasLeft" | "members" | "wasLinked">,
+): boolean {
+  return status.wasLinked === true || (status.hasLeft === true && otherDevices(status).some(isFull))
 }
 
 export function mayRefresh({ members }: Pick<AdviceStatus, "members">): boolean {

@@ -7,7 +7,7 @@
 import type { ErrorFacts } from "../base/errors.ts"
 import { isResponse } from "../refresh/causes.ts"
 import { STORAGE_WITNESS_KEY } from "../refresh/state/member-id.ts"
-import type { AdviceMember, StageStatus } from "./advice-types.ts"
+import type { AdviceMember, AdviceStatus, StageStatus } from "./advice-types.ts"
 import type { AllStageTexts } from "./texts.ts"
 
 const SELF: AdviceMember = { id: "self", name: "self", connected: true, self: true }
@@ -41,7 +41,7 @@ export function stageBehind(error: ErrorFacts): StageStatus | null {
 }
 
 /** Null if the error says nothing about the state of the login. */
-export function statusBehind(error: ErrorFacts, texts: AllStageTexts): StageStatus | null {
+export function statusBehind(error: ErrorFacts, texts: AllStageTexts): AdviceStatus | null {
   const { code, problem = "" } = error
   const isOfStorage = Object.hasOwn(texts.storageProblems, problem)
   // A call for a token names these problems only if they cost the quorum. A setup names any.
@@ -51,6 +51,7 @@ export function statusBehind(error: ErrorFacts, texts: AllStageTexts): StageStat
   if (status === null) return null
   const other = absent("other", texts.anotherDevice)
   if (status.hasLeft === true) return error.isOnlyDevice ? status : { ...status, members: [other] }
+  if (problem === "was_linked") return { ...status, wasLinked: true }
   if (problem === "no_vote") {
     const voters = ["first", "second"].map((id) => absent(id, texts.votingDevice))
     const members = [{ ...SELF, role: "learner" } as const, ...voters, STORAGE]

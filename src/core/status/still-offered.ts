@@ -63,7 +63,8 @@ function unpromptedActions(pressed: StageAction, status: AdviceStatus): readonly
   const { members = [], type, unprompted } = pressed
   if (unprompted !== true) return []
   if (givesLoginUp(pressed)) return [givingUp(loginNameOf(status), pressed, stageTexts())]
-  if (type === "login" || type === "retry" || type === "join") return [pressed]
+  if (type === "login") return [describeAction(type, status, stageTexts())]
+  if (type === "retry" || type === "join") return [pressed]
   const listed = otherDevices(status).filter(({ id }) => members.includes(id))
   const ids = listed.map(({ id }) => id)
   return type === "remove" ? [describeRemoval(ids, status, stageTexts())] : []

@@ -101,7 +101,7 @@ export function loginRequired(status: ClusterStatus): QuorateError {
     `a login is needed (${cause ?? "unknown"})`,
     {
       hint: mayTakeOver ? `${hint}. ${takeoverHint(null)}` : hint,
-      problem: mayTakeOver ? "takeover_advised" : undefined,
+      problem: mayTakeOver ? "takeover_advised" : status.wasLinked ? "was_linked" : undefined,
       statusCause: cause ?? undefined,
     },
   )

@@ -19,7 +19,15 @@ import type { Profile } from "../../profile/setup/profile.ts"
 import { deleteStandbyFiles, StandbyFiles } from "../../profile/standby/files.ts"
 
 /** All other blobs are deleted, among them the URL and the keys of a storage witness. */
-const KEPT: readonly BlobName[] = ["genesis", "left", "place", "profile", "removed", "ticket"]
+const KEPT: readonly BlobName[] = [
+  "genesis",
+  "left",
+  "place",
+  "profile",
+  "removed",
+  "ticket",
+  "was-linked",
+]
 
 /** True if an erasure would cut off a gateway's clients, or leave a profile that can't log in. */
 export function hasDependents({ gatewayClients, membersFile }: ProfileDirectory): boolean {
