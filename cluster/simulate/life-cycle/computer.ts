@@ -8,8 +8,8 @@ import type { DeviceDescription, StageDescription } from "../../../src/core/stat
 import { describeDevices, describeError, describeStage, openSession } from "../../../src/index.ts"
 import type { Session } from "../../../src/session/contracts/types.ts"
 import { API, CLIENT_ID, ISSUER } from "./provider.ts"
-import type { Machine, Surroundings } from "./surroundings.ts"
-import { SimulatedProcess } from "./system/process.ts"
+import type { Surroundings } from "./surroundings.ts"
+import { type Machine, SimulatedProcess } from "./system/process.ts"
 
 export type Outcome<T = unknown> =
   | { readonly type: "done"; readonly value: T }

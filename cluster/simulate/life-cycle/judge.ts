@@ -7,6 +7,8 @@
  * 3. A confirmed sign-out ends. The computer then has no token until it logs in or joins, and its
  *    keys open no working refresh token.
  * 4. No button without a warning costs a login on a computer that this one is or was linked with.
+ *    The exception is a separate login that the user has made despite its warning, if this computer
+ *    still lists other devices: it can't tell that login from a revocation or an expiry.
  *    No button costs its own computer a login that is newer than the button.
  * 5. No text blames the network between the devices while the storage works.
  * 6. Every call ends, and no exception escapes from the library.
@@ -43,6 +45,8 @@ export class Judge {
   readonly #known = new Map<Computer, Known>()
   /** The IDs that the user has removed. */
   readonly #removed = new Set<string | undefined>()
+  /** The logins that the user has made despite a warning. */
+  readonly #separateGrants = new Set<number | null>()
   #mayReuse = false
 
   constructor(around: Surroundings, computers: readonly Computer[]) {
@@ -132,13 +136,21 @@ export class Judge {
   presses(computer: Computer, action: StageAction, grants: number): (outcome: Outcome) => void {
     const { label, members = [], risks, type, warning } = action
     const own = this.grantOf(computer)
-    const working = [...this.#of(computer).links].filter((one) => this.grantOf(one) !== null)
+    const hasOthers = computer.screen.devices.length > 1
+    const working = [...this.#of(computer).links].filter((one) => {
+      const grant = this.grantOf(one)
+      return grant !== null && !(hasOthers && this.#separateGrants.has(grant))
+    })
     if (RISKS_LOGIN.test(warning ?? "")) this.mayNeedLogin = true
     if (type === "take-over" || type === "recover" || (type === "remove" && risks !== undefined))
       this.#mayReuse = true
     return (outcome) => {
       if (outcome.type === "done") for (const id of members) this.#removed.add(id)
+      // After a kill, nobody knows yet whether the login that the user has given up is gone.
+      if (outcome.type === "killed" && warning !== undefined) this.#of(computer).accessToken = null
       if (!computer.isOpen) return
+      if (type === "login" && warning !== undefined)
+        this.#separateGrants.add(this.grantOf(computer))
       const button = `"${label}" on ${computer.name}`
       const isReplaced = type === "login" || (type === "join" && action.discardLogin !== true)
       if (own !== null && own > grants && !isReplaced && this.grantOf(computer) !== own)

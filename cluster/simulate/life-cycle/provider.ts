@@ -9,8 +9,7 @@ import {
   type SimulatedServer,
   simulatedServer,
 } from "../world/server.ts"
-import type { Surroundings } from "./surroundings.ts"
-import { SimulatedProcess } from "./system/process.ts"
+import { type Outside, SimulatedProcess } from "./system/process.ts"
 
 export const ISSUER = "https://as.example"
 export const API = "https://api.example"
@@ -44,10 +43,10 @@ export class Provider {
   /** The accounts as which each request has reached the API, by its URL. */
   readonly requests: Map<string, Set<string>> = new Map()
   readonly #accounts = new Map<number, string>()
-  readonly #around: Surroundings
+  readonly #around: Pick<Outside, "scheduler" | "wallMs">
   readonly #habits: ProviderHabits
 
-  constructor(around: Surroundings, habits: ProviderHabits) {
+  constructor(around: Pick<Outside, "scheduler" | "wallMs">, habits: ProviderHabits) {
     this.#around = around
     this.#habits = habits
   }

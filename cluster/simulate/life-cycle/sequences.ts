@@ -48,6 +48,14 @@ export const KEY_SEQUENCES: Readonly<Record<string, string>> = {
     "m1 goes offline, m1 logs out and revokes, m0 removes m1",
   "the last computer's sign-out leaves no token": "m1 signs out, m0 signs out",
   "three computers link without meeting": "three computers",
+  "a computer whose removal was the last write is offered its way out":
+    "three computers, the server revokes all, m2 removes m1",
+  "the computer that was left alone warns before a login too":
+    "one grant, m1 signs out, m1 logs in as ada, m0 refreshes, m0 logs in as ada",
+  "the second login after a sign-out has a warning too":
+    "one grant, m1 signs out, m1 logs in as bob, m1 signs out, m1 logs in as bob, m1 logs out, m1 logs in as ada",
+  "the last computer of a pair warns after its sign-out":
+    "one grant, m0 signs out, m1 signs out, m0 logs in as ada, m1 logs in as ada",
 }
 
 const OWN_STEPS = [

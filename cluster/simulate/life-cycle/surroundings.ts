@@ -13,17 +13,9 @@ import { type SimulatedNetwork, simulatedNetwork } from "../world/network.ts"
 import { WORLD_EPOCH_MS } from "../world/request.ts"
 import { Provider, type ProviderHabits } from "./provider.ts"
 import { nextTurn } from "./system/install.ts"
-import type { Listener } from "./system/network.ts"
+import type { Listener, Machine, Outside } from "./system/process.ts"
 
-export interface Machine {
-  readonly host: string
-  readonly home: string
-  isOnline: boolean
-  /** Called when the network is back. */
-  readonly reconnected: Set<() => void>
-}
-
-export class Surroundings {
+export class Surroundings implements Outside {
   readonly scheduler: Scheduler = virtualScheduler()
   readonly random: Random
   readonly randomBytes: (size: number) => Buffer

@@ -138,13 +138,13 @@ export class User {
     if (invited.type !== "done") return invited
     const { ticket } = invited.value
     await joiner.open()
-    this.judge.linked(inviter, joiner)
     let outcome = await this.#join(joiner, ticket, first)
     for (let tries = 1; outcome.type === "failed" && !first && tries < TRIES; tries += 1) {
       const button = outcome.shown.actions.find(({ type }) => type === "join")
       if (button === undefined) break
       outcome = await this.press(joiner, button, ticket)
     }
+    if (outcome.type !== "failed") this.judge.linked(inviter, joiner)
     // The inviter goes on for a while with a computer that was killed.
     if (outcome.type === "killed") await this.around.runFor(PAUSE_MS)
     if (outcome.type !== "done" && inviter.isOpen)

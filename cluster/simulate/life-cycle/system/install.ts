@@ -14,8 +14,7 @@ import os from "node:os"
 import sqlite from "node:sqlite"
 import timers from "node:timers/promises"
 
-import type { Surroundings } from "../surroundings.ts"
-import { SimulatedProcess } from "./process.ts"
+import { type Outside, SimulatedProcess } from "./process.ts"
 
 /** The modules of `src` of which a file in this folder replaces some functions. */
 const STAND_INS: Readonly<Record<string, readonly [file: string, ...names: string[]]>> = {
@@ -151,7 +150,7 @@ function forbidden(what: string): () => never {
 export const nextTurn: () => Promise<void> = timers.setImmediate
 
 function replaceSystem(): void {
-  const around = (): Surroundings | undefined => SimulatedProcess.running?.around
+  const around = (): Outside | undefined => SimulatedProcess.running?.around
   Object.assign(globalThis, {
     setTimeout: (fire: () => void, ms?: number) => new Timer(delayOf(ms), fire),
     setImmediate: (fire: () => void) => new Timer(0, fire),

@@ -40,11 +40,6 @@ export const p2pTransport: typeof TransportPart.p2pTransport = ({ clusterId, rel
   }
 }
 
-export interface Listener {
-  readonly process: SimulatedProcess
-  readonly visit: InvitationPart.InvitationNodeOptions["visit"]
-}
-
 export const startInvitationNode: typeof InvitationPart.startInvitationNode = async ({ visit }) => {
   const process = SimulatedProcess.current
   const { invitations } = process.around

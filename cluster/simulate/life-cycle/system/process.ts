@@ -5,13 +5,54 @@
 
 import { AsyncLocalStorage } from "node:async_hooks"
 
-import type { Machine, Surroundings } from "../surroundings.ts"
+import type { Random } from "../../../../src/core/base/random.ts"
+import type { ObjectVersion } from "../../../../src/core/ports/witness-storage.ts"
+import type { MemberId } from "../../../../src/core/refresh/types.ts"
+import type { InvitationNodeOptions } from "../../../../src/io/network/invitation-node.ts"
+import type { Scheduler } from "../../world/clock.ts"
+import type { SimulatedNetwork } from "../../world/network.ts"
+import type { ServerAnswer } from "../../world/server.ts"
+
+export interface Machine {
+  readonly host: string
+  readonly home: string
+  isOnline: boolean
+  /** Called when the network is back. */
+  readonly reconnected: Set<() => void>
+}
+
+export interface Listener {
+  readonly process: SimulatedProcess
+  readonly visit: InvitationNodeOptions["visit"]
+}
+
+/** What the stand-ins need of `../surroundings.ts`. */
+export interface Outside {
+  readonly scheduler: Scheduler
+  readonly wallMs: number
+  readonly random: Random
+  readonly randomBytes: (size: number) => Buffer
+  readonly provider: {
+    readonly api: typeof fetch
+    respond(url: string, form?: URLSearchParams): Promise<ServerAnswer>
+  }
+  readonly network: SimulatedNetwork
+  readonly machines: readonly Machine[]
+  readonly invitations: Map<string, Listener | null>
+  readonly objects: ReadonlyMap<string, ObjectVersion>
+  readonly storageCallMs: number
+  swap(name: string, from: string | null, bytes: Uint8Array): string | null
+  canConnect(one: Machine, other: Machine): boolean
+  house(id: MemberId, machine: Machine): void
+  waitFor(work: Promise<unknown>): void
+  crashed(error: unknown): void
+}
 
 const running = new AsyncLocalStorage<SimulatedProcess>()
 
 export class SimulatedProcess {
   readonly machine: Machine
-  readonly around: Surroundings
+  readonly around: Outside
   /** What the system releases when the process ends. */
   readonly resources: Set<() => void> = new Set()
   /** Its refresh requests whose response isn't saved yet. */
@@ -20,7 +61,7 @@ export class SimulatedProcess {
   #isAlive = true
   #isDying = false
 
-  constructor(machine: Machine, around: Surroundings) {
+  constructor(machine: Machine, around: Outside) {
     this.machine = machine
     this.around = around
   }
