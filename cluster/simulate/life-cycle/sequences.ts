@@ -42,7 +42,7 @@ export const KEY_SEQUENCES: Readonly<Record<string, string>> = {
   "a login after a sign-out has a warning": "one grant, m1 signs out, m1 logs in as ada",
   "a computer that has signed out links again": "m1 signs out, m0 links m1",
   "an interrupted link can be repeated": "last one new, m0 links m1 and m1 is killed at write 4",
-  "a late login doesn't undo a sign-out": "last one new, one grant, m0 signs out during a login",
+  "a late login doesn't undo a sign-out": "last one new, m1 signs out during a login",
   "an interrupted sign-out is finished": "m1 signs out and is killed at write 1",
   "a pending revocation doesn't block a join":
     "m1 goes offline, m1 logs out and revokes, m0 removes m1",
