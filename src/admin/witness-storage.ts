@@ -12,7 +12,7 @@ export {
   setupState,
   waitForFirstVotes,
 } from "../session/features/devices/witness-setup.ts"
-export { storageNamedBy } from "../session/features/invite/ticket-storage.ts"
+export { storageNamedBy } from "../session/profile/setup/ticket-storage.ts"
 
 /** The longest time for a read, in ms. */
 const READ_MS = 10_000

@@ -17,7 +17,7 @@ import { decodeAdmission } from "../../../io/wire/admission.ts"
 import { asMultiaddr } from "../../../io/wire/options/typed-address.ts"
 import type { ClusterStatus, JoinClusterOptions, Joined } from "../../contracts/types.ts"
 import type { Candidate, MoreBlobs } from "./prepare-join.ts"
-import { storageNamedBy } from "./ticket-storage.ts"
+import { storageNamedBy } from "../../profile/setup/ticket-storage.ts"
 
 export interface Admitted {
   readonly joined: Joined
