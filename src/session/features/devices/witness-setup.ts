@@ -15,12 +15,7 @@ const FIRST_VOTES_MS = 30_000
  * A new witness is admitted before its object is written, and the object is encrypted for a new
  * device only from the next write on.
  */
-export const PASSING_STATES: readonly (string | undefined)[] = [
-  "ok",
-  "pending",
-  "missing",
-  "unreadable",
-]
+const PASSING_STATES: readonly (string | undefined)[] = ["ok", "pending", "missing", "unreadable"]
 
 /**
  * After the second device has joined, waits until both and the storage vote, for as long as that

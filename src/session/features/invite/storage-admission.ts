@@ -126,6 +126,8 @@ export class StorageAdmission {
       if (!works && clock.nowMs() >= retryAtMs) {
         retryAtMs = clock.nowMs() + RETRY_MS
         member.confirmState().catch(() => {})
+        // Devices that are connected confirm their state without the storage.
+        void member.readNews()
       }
       await withTimeoutOrNull(clock, LOOK_MS, this.#desk.closed)
     }
