@@ -7,6 +7,7 @@ import { spawnSync } from "node:child_process"
 import { mkdtempSync, readdirSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { setTimeout as pause } from "node:timers/promises"
 
 import { tryOrNull } from "../../core/base/errors.ts"
 import { removeTree } from "../files/remove.ts"
@@ -16,6 +17,8 @@ import { SCRATCH_PREFIX } from "./scratch-repository.ts"
 
 /** How long a connection stays open after a call, in seconds. */
 const PERSIST_S = 5
+/** How long a call waits for a connection that another call is opening, in ms. That one may hang. */
+const OPENING_MS = 2_000
 /** How long ssh may take to end a connection, in ms. That needs no network. */
 const EXIT_MS = 1_000
 /**
@@ -35,6 +38,8 @@ export interface Opener {
 interface Connection extends Opener {
   /** The private folder of its socket. */
   readonly folder: string
+  /** Aborted when its first call has ended. */
+  readonly opening: AbortController
   /** How many calls are using it. ssh fails if the folder is removed while it connects. */
   calls: number
   /** By the wall clock, because the monotonic one stops while the machine sleeps. */
@@ -55,11 +60,21 @@ export class SshSockets {
   /**
    * Makes one call. A connection is replaced after a failure or a sleep, because it may be dead.
    *
+   * @param signal ends the call.
    * @param call gets the options for ssh.
    */
-  async use<T>(opener: Opener, call: (options: string) => Promise<T>): Promise<T> {
+  async use<T>(
+    opener: Opener,
+    signal: AbortSignal,
+    call: (options: string) => Promise<T>,
+  ): Promise<T> {
     for (const one of this.#connections)
       if (Math.abs(Date.now() - one.usedAtMs) >= 1_000 * PERSIST_S) this.#abandon(one)
+    const { opening } = this.#find(opener.key) ?? {}
+    if (opening !== undefined && !this.isOpen(opener.key)) {
+      const ended = AbortSignal.any([opening.signal, signal])
+      await pause(OPENING_MS, null, { signal: ended }).catch(() => {})
+    }
     const connection = this.#find(opener.key) ?? this.#add(opener)
     if (connection === null) return call("-o ControlPath=none")
     connection.calls += 1
@@ -71,6 +86,7 @@ export class SshSockets {
       return result
     } finally {
       connection.calls -= 1
+      connection.opening.abort()
       if (!isOk || connection.isAbandoned) this.#abandon(connection)
     }
   }
@@ -107,7 +123,14 @@ export class SshSockets {
     const folder = tryOrNull(() => mkdtempSync(join(parent, SCRATCH_PREFIX)))
     if (folder === null) return null
     if (this.#connections.size === 0) process.on("exit", this.close)
-    const connection = { ...opener, folder, calls: 0, usedAtMs: Date.now(), isAbandoned: false }
+    const connection = {
+      ...opener,
+      folder,
+      opening: new AbortController(),
+      calls: 0,
+      usedAtMs: Date.now(),
+      isAbandoned: false,
+    }
     this.#connections.add(connection)
     return connection
   }

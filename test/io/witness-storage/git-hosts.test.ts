@@ -243,6 +243,23 @@ describe.runIf(hasSshServer)("over SSH", { tags: "full" }, () => {
   })
 })
 
+test.runIf(isPosix)("a call waits for the connection that another call is opening", async () => {
+  const sockets = new SshSockets()
+  onTestFinished(sockets.close)
+  const [opener, { signal }] = [{ key: "host", program: "true", env: {} }, new AbortController()]
+  const socketIn = (options: string): string => /ControlPath=(\S+)/.exec(options)?.[1] ?? ""
+
+  const [, isShared] = await Promise.all([
+    sockets.use(opener, signal, async (options) => {
+      await new Promise(setImmediate)
+      writeFileSync(socketIn(options), "")
+    }),
+    sockets.use(opener, signal, async (options) => existsSync(socketIn(options))),
+  ])
+
+  expect(isShared).toBe(true)
+})
+
 test("each copy of the module in a bundle finds the same connections", async () => {
   const path = "../../../src/io/witness-storage/ssh-sockets.ts?copy"
   const copy = ((await import(path)) as { SshSockets: typeof SshSockets }).SshSockets

@@ -437,7 +437,7 @@ describe.runIf(spawnSync("git", ["version"]).status === 0)("git", () => {
     async ([platform, given, limits]) => {
       const spy = vi.spyOn(process, "platform", "get").mockReturnValue(platform)
       const env = await new SshConnection("", new SshSockets())
-        .use({}, given, async (one) => one)
+        .use({}, given, never(), async (one) => one)
         .finally(() => spy.mockRestore())
       expect(env["GIT_SSH_COMMAND"]?.match(/ConnectTimeout=\d+/g) ?? []).toEqual(limits)
     },
