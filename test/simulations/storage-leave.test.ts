@@ -167,3 +167,22 @@ test("if a device leaves while the other voter's restore is unnoticed, the advic
   await endsByAdvice(home, [desk.member])
   expect(apart.harm).toEqual([])
 })
+
+test("a refresh after the other device has left also vouches for the new keys", async () => {
+  const apart = await Apart.paired()
+  const { desk, home, laptop, storage } = apart
+  await apart.visits(laptop, desk)
+  await apart.open(laptop)
+  await apart.run(laptop, "leave", {})
+  apart.off(laptop)
+  const { writes } = storage.counts
+
+  await apart.on(desk)
+  await home.getToken(desk, { mode: "force" })
+  await home.runFor(60_000)
+
+  // The keys, the lock, the election's two, the result, and two changes of the voters.
+  expect(storage.counts.writes - writes).toBe(7)
+  expect(apart.votersOf(desk)).toEqual(["m0"])
+  expect(apart.harm).toEqual([])
+})

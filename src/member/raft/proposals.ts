@@ -172,6 +172,8 @@ export class Proposer implements SharedLog {
    */
   readonly #run: string
   #sequence = 0
+  /** The index of the last applied entry at the newest proposal. */
+  #proposedAfter = -1
 
   /** @param run random bytes that differ in each run. */
   constructor(run: Uint8Array, runner: RaftRunner, stateMachine: StateMachine) {
@@ -191,7 +193,13 @@ export class Proposer implements SharedLog {
     return id.startsWith(this.#run)
   }
 
+  /** True if this member has proposed an entry, and has applied none since. */
+  get hasJustProposed(): boolean {
+    return this.#proposedAfter === this.#runner.status.applied
+  }
+
   propose(id: string, entry: LogEntry): void {
+    this.#proposedAfter = this.#runner.status.applied
     const data = this.#stateMachine.sign(entry)
     this.#runner.input({ type: "propose", id, data })
     // Decodes the entry while the leader writes it down, so that applying it takes less time.

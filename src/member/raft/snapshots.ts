@@ -128,6 +128,8 @@ export class Snapshots {
   #confirmChanges(): void {
     const { crypto, proposer, self, stateMachine } = this.#options
     const { state } = stateMachine
+    // An entry that is on its way vouches too. The next applied entry repeats this check.
+    if (proposer.hasJustProposed) return
     this.#hasNewRoster = false
     const author = readAuditLine(state.auditLog.lines.at(-1)?.text ?? "")?.by
     if (author !== self || isConfirmedBy(keysOfMembers(state).full, state, crypto)) return
