@@ -56,7 +56,8 @@ export class GitRemote {
     run: (address: string, env: NodeJS.ProcessEnv) => Promise<GitResult>,
   ): Promise<GitResult> {
     // git would print the password's beginning, or connect to the user name as if it were a host.
-    if (hasUnencodedCredentials(proxyOf(this.address, env) ?? ""))
+    // It does understand a backslash, as in `DOMAIN\user`.
+    if (hasUnencodedCredentials(proxyOf(this.address, env) ?? "", /[#/?]/))
       throw new StorageError("git_failed", UNENCODED_PROXY)
     for (let index = this.#first; ; index += 1) {
       const way = this.#ways[index]

@@ -211,10 +211,23 @@ test.each(["#", "/", "?", "\\", "/@"])(
     const { failure } = await sendExchange(post("https://as.example/token"), options)
 
     expect(failure?.code).toBe("PROXY_INVALID")
-    await expect(git.read()).rejects.toThrow("needs percent-encoding")
+    await expect(git.read()).rejects.toThrow(
+      character === "\\" ? "unable to access" : "needs percent-encoding",
+    )
     expect(asked).toEqual([])
   },
 )
+
+test("git keeps using a proxy whose user name has a Windows domain", async () => {
+  const { asked, url } = await proxy(() => "HTTP/1.1 403 Forbidden\r\n\r\n")
+  const through = `http://CORP\\ada:secret@${new URL(url).host}`
+  const env = { ...process.env, https_proxy: through, no_proxy: "", NO_PROXY: "" }
+  const git = gitStorage("https://git.example/a", "a", () => AbortSignal.timeout(60_000), { env })
+
+  await expect(git.read()).rejects.toThrow("403")
+
+  expect(asked).not.toEqual([])
+})
 
 test("a proxy whose name can't be resolved is named as the fault", async () => {
   const error = Object.assign(new Error("no DNS"), { code: "EAI_AGAIN" })
