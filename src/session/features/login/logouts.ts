@@ -6,27 +6,32 @@
 import { type QuorateError, refusedError } from "../../../core/base/errors.ts"
 import type { Clock } from "../../../core/ports/clock.ts"
 import type { CommandArgument, CommandName, LoginTokens } from "../../../core/ports/commands.ts"
-import type { Coordinator, CurrentToken } from "../../../core/ports/coordinator.ts"
+import type { ClusterStatus, Coordinator, CurrentToken } from "../../../core/ports/coordinator.ts"
 
 /** How often a login looks for a logout in another process, in ms. */
 const POLL_MS = 100
 
+/** A logout ends the login on all devices, and a sign-out only on this one. */
+type Ending = "logout" | "sign-out"
+
 /** A value that all processes of a profile share. Neither call throws. */
 export interface LogoutMark {
+  /** Returns null if there is none, or it can't be read at the moment. */
   read(): string | null
-  change(): void
+  /** The new value begins with `prefix`. */
+  change(prefix: string): void
 }
 
 export interface LogoutsParts {
   readonly clock: Clock
-  readonly coordinator: Pick<Coordinator, "run" | "token">
+  readonly coordinator: Pick<Coordinator, "run" | "status" | "token">
   /** Absent without a profile. */
   readonly logoutMark?: LogoutMark | undefined
 }
 
 export class Logouts {
   readonly #parts: LogoutsParts
-  readonly #open = new Set<AbortController>()
+  readonly #open = new Set<(ending: Ending) => void>()
 
   constructor(parts: LogoutsParts) {
     this.#parts = parts
@@ -37,9 +42,10 @@ export class Logouts {
     return {
       ...coordinator,
       run: (command, argument) => {
-        if (isUsersLogout(command, argument)) {
-          this.#parts.logoutMark?.change()
-          for (const login of this.#open) login.abort(loggedOut())
+        const ending = endingOf(command, argument)
+        if (ending !== null) {
+          this.#parts.logoutMark?.change(ending)
+          for (const end of this.#open) end(ending)
         }
         return coordinator.run(command, argument)
       },
@@ -51,8 +57,14 @@ export class Logouts {
     const { clock, coordinator, logoutMark } = this.#parts
     const ended = new AbortController()
     const mark = logoutMark?.read()
+    let isForAllDevices = false
+    const end = (ending: Ending): void => {
+      isForAllDevices ||= ending === "logout"
+      ended.abort(loggedOut())
+    }
     const hasLoggedOut = (): boolean => {
-      if (logoutMark?.read() !== mark) ended.abort(loggedOut())
+      const now = logoutMark?.read() ?? null
+      if (now !== null && now !== mark) end(now.startsWith("logout") ? "logout" : "sign-out")
       return ended.signal.aborted
     }
     const poll = (): (() => void) =>
@@ -64,16 +76,18 @@ export class Logouts {
       if (hasLoggedOut()) throw loggedOut()
       const token = await save()
       if (!hasLoggedOut()) return token
+      // The cluster has this login now, so a logout would take it from the devices that stay.
+      if (!isForAllDevices && hasOtherFullMember(coordinator.status())) return token
       // The logout may have overtaken these tokens on their way to the member.
       if (coordinator.token()?.accessToken === tokens.accessToken)
         await coordinator.run("logout", {})
       throw loggedOut()
     }
-    this.#open.add(ended)
+    this.#open.add(end)
     try {
       return await login({ hasLoggedOut, signal: ended.signal, store })
     } finally {
-      this.#open.delete(ended)
+      this.#open.delete(end)
       cancel?.()
     }
   }
@@ -89,10 +103,15 @@ export interface LogoutWatch {
 }
 
 /** A login that the server has refused, or that moves to another program, is dropped by a `logout` too. */
-function isUsersLogout(command: CommandName, argument: unknown): boolean {
-  if (command !== "logout") return ["leave", "revoke", "sign-out"].includes(command)
+function endingOf(command: CommandName, argument: unknown): Ending | null {
+  if (command === "leave" || command === "sign-out") return "sign-out"
+  if (command !== "logout") return command === "revoke" ? "logout" : null
   const { heir, refused } = argument as CommandArgument<"logout">
-  return heir === undefined && refused !== true
+  return heir === undefined && refused !== true ? "logout" : null
+}
+
+function hasOtherFullMember({ cause, members }: ClusterStatus): boolean {
+  return cause !== "removed" && members.some((one) => !one.self && one.capability === "full")
 }
 
 function loggedOut(): QuorateError {

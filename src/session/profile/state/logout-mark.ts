@@ -12,11 +12,12 @@ const LOGOUT_FILE = "logged-out"
 /** See `LogoutMark` in `features/login/logouts.ts`. A logout must also work on a full disk. */
 export function profileLogoutMark(profile: string): {
   read(): string | null
-  change(): void
+  change(prefix: string): void
 } {
   const path = join(profile, LOGOUT_FILE)
   return {
     read: () => tryOrNull(() => readFileSync(path, "utf8")),
-    change: () => void tryOrNull(() => writeFileSync(path, randomUUID(), { mode: 0o600 })),
+    change: (prefix) =>
+      void tryOrNull(() => writeFileSync(path, `${prefix} ${randomUUID()}`, { mode: 0o600 })),
   }
 }

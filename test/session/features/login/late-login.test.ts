@@ -2,7 +2,7 @@
 
 // A login that is in progress when the user logs out or signs out on the same device.
 
-import { existsSync } from "node:fs"
+import { existsSync, unlinkSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, onTestFinished, test, vi } from "vitest"
@@ -114,6 +114,63 @@ test.for(["interactive", "given"])(
     expect(as.asked.filter(({ path }) => path === "/revoke")).toEqual([])
   },
 )
+
+/** Calls `end` when the log has the login's tokens, but their caller doesn't know that yet. */
+function afterStore(end: () => Promise<unknown>): void {
+  const spy = vi.spyOn(SessionProvider.prototype, "store")
+  onTestFinished(() => spy.mockRestore())
+  spy.mockImplementationOnce(async function (this: SessionProvider, ...given) {
+    const token = await this.store(...given)
+    await end()
+    return token
+  })
+}
+
+async function twoComputers() {
+  const [as, cluster, profile] = [await server(), { listen: ["127.0.0.1:0"] }, directory()]
+  const { session: desk } = await loggedIn(as, { cluster })
+  const laptop = await open({ profile, ticket: (await desk.invite()).ticket, cluster })
+  await laptop.getToken()
+  return { desk, laptop, second: await open({ profile, cluster }), tokens: await as.mint() }
+}
+
+test.for([
+  { end: "signOut", by: "laptop" },
+  { end: "leave", by: "second" },
+] as const)("%o during a login doesn't log the other computers out", async ({ by, end }) => {
+  const sessions = await twoComputers()
+  const { desk, laptop, tokens } = sessions
+  let leaving: Promise<void> | undefined
+  afterStore(async () => void (leaving = sessions[by][end]()))
+
+  const failure = await failureOf(laptop.login(tokens))
+  await leaving
+
+  await desk.catchUp()
+  expect(await desk.getToken()).toMatchObject({ epoch: 2 })
+  expect(failure).toBeNull()
+  await expect.poll(() => failureOf(laptop.getToken())).not.toBeNull()
+})
+
+test("a logout that overtakes a login covers it on the other computers too", async () => {
+  const { desk, laptop, second, tokens } = await twoComputers()
+  logOutBeforeStore(second)
+
+  expect(await failureOf(laptop.login(tokens))).toMatchObject(CANCELLED)
+
+  await expectLoggedOut(desk, laptop)
+})
+
+test("a moment in which the file can't be read isn't a logout", async () => {
+  const profile = directory()
+  const session = await app(await mockedServer(), profile)
+  await session.logout()
+  afterStore(async () => unlinkSync(join(profile, "logged-out")))
+
+  await session.login(TOKENS)
+
+  expect((await session.getToken()).accessToken).toBe("at")
+})
 
 test("`ensureLogin` doesn't use its tokens after a logout during its check", async () => {
   const session = await app(await mockedServer())
