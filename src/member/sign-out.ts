@@ -13,13 +13,11 @@ import { pause } from "../core/base/wait.ts"
 import type { CommandArgument } from "../core/ports/commands.ts"
 import { BARRIER } from "../core/refresh/barrier.ts"
 import { isStorageWitness } from "../core/refresh/state/member-id.ts"
-import { isOlder } from "../core/refresh/types.ts"
 import { isStillThatLogin, loginNameOf } from "../core/status/login-name.ts"
 import { type SignOutRisk, signOutRisksOf } from "../core/status/sign-out-risks.ts"
 import { notOffered, riskChanged } from "../core/status/still-offered.ts"
 import { eraseAfterLeaving, isWorkerRunning, mayHaveOnlyPair, mustRevoke } from "./erase.ts"
 import type { Member } from "./member.ts"
-import { versionOf } from "./membership/carry-over.ts"
 import { COMMIT_RESULT_MS, type OwnPairs, refreshUnfinishedError } from "./membership/leave.ts"
 import { noQuorumError } from "./raft/proposals.ts"
 
@@ -182,16 +180,11 @@ async function risksOf(options: SignOutOptions): Promise<readonly SignOutRisk[]>
   if (gracefulLeave.isLastFull)
     return signOutRisksOf(member.status(), { revocation, dependents: hasDependents(options) })
   await ownPairs.find()
-  const tokens = !ownPairs.areCommitted() || isWorkerRunning(member) || hasUnappliedRefresh(member)
+  // After a start without a quorum, the status shows nothing of what follows the last snapshot.
+  const holdsLock =
+    member.replicatedLog.parts.views.writtenState?.lock?.holder === member.context.self
+  const tokens = !ownPairs.areCommitted() || isWorkerRunning(member) || holdsLock
   return signOutRisksOf(member.status(), { tokens })
-}
-
-/** After a start without a quorum, the status shows nothing of what follows the last snapshot. */
-function hasUnappliedRefresh({ context: { self }, replicatedLog }: Member): boolean {
-  const { applied, writtenState: written } = replicatedLog.parts.views
-  if (written === null) return true
-  const isOwnPair = written.pair?.by === self && isOlder(versionOf(applied), versionOf(written))
-  return isOwnPair || written.lock?.holder === self
 }
 
 function revocationPending(): QuorateError {

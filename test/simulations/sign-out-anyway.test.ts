@@ -95,14 +95,17 @@ test("the only voter is told that the others lose their quorum, whose way out ha
 })
 
 /** The laptop's refresh has reached the server, and its result doesn't reach the storage. */
-async function refreshAndGoOffline({ home, laptop, storage }: Apart): Promise<void> {
+async function refreshAndGoOffline(
+  { home, laptop, storage }: Apart,
+  waitMs = 5_000,
+): Promise<void> {
   const { counts } = home.world.server
   const { refreshes } = counts
   storage.unreachableFrom.clear()
   laptop.application.session.getToken({ mode: "force" }).catch(() => {})
   await home.until("the server has refreshed", () => counts.refreshes > refreshes)
   storage.unreachableFrom.add(laptop.member)
-  await home.runFor(5_000)
+  if (waitMs > 0) await home.runFor(waitMs)
 }
 
 test("a button whose risk has grown is refused, and the next one names the risk", async () => {
@@ -134,10 +137,13 @@ test("a button whose risk has grown is refused, and the next one names the risk"
   expect(apart.harm).toEqual([])
 })
 
-test("the warning names a pair that the log lacks after a restart too", async () => {
+test.for([
+  ["a pair that the log lacks", 5_000],
+  ["a lost response", 0],
+] as const)("the warning names %s after a restart too", async ([, waitMs]) => {
   const apart = await laptopOffline()
   const { home, laptop } = apart
-  await refreshAndGoOffline(apart)
+  await refreshAndGoOffline(apart, waitMs)
   apart.off(laptop)
   await apart.on(laptop)
 
