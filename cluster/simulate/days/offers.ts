@@ -78,7 +78,7 @@ export async function acceptRisk(day: OrdinaryDay, device: Device, at: 0 | -1): 
   )
     day.report(progress(`rule 7: ${device.name} offers no takeover of an abandoned refresh`))
   const first = offers()
-    .filter(({ warning }) => warning !== undefined)
+    .filter(({ type, warning }) => warning !== undefined && type !== "sign-out")
     .at(at)
   if (first === undefined) return
   day.count(`risks accepted for ${first.type}`)
