@@ -71,3 +71,22 @@ test("the dashboard lists phones, and names the command that logs in to its prof
       loginCommand: { command: expect.stringMatching(/^quorate --profile .+ login$/), who: "desk" },
     })
 })
+
+test("a pair that a device adds after a recovery is no refresh", async () => {
+  const { profile, session: desk } = await loggedIn(await server(), { name: "desk" })
+  const own = { profile: directory(), name: "laptop", key: "file" } as const
+  await joinCluster({ ...own, ticket: (await desk.invite()).ticket })
+  const first = await open(own)
+  await first.getToken()
+  await first.close()
+  await desk.getToken({ mode: "force" })
+  await desk.close()
+
+  const laptop = await open(own)
+  await laptop.recover()
+  await open({ profile })
+
+  const history = new History(join(own.profile, "state.db"))
+  const told = (): string[] => history.events(laptop.status()).map(({ what }) => what)
+  await expect.poll(told).toContain("inherited")
+})
