@@ -1,6 +1,6 @@
 // Linking, signing out and changing the account. `npm run search` tries each pair of steps.
 
-import { afterAll, beforeAll, expect, test } from "vitest"
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest"
 
 import { LifeCycleSearch } from "../../cluster/simulate/life-cycle/search.ts"
 import { KEY_SEQUENCES, KILLS, STARTS } from "../../cluster/simulate/life-cycle/sequences.ts"
@@ -9,6 +9,9 @@ import { Threads } from "../../cluster/simulate/life-cycle/threads.ts"
 let threads: Threads
 
 beforeAll(() => void (threads = new Threads(1)))
+beforeEach(({ skip }) => {
+  skip(process.platform !== "linux", "needs Linux: the tools of other systems have no stand-ins")
+})
 afterAll(() => threads[Symbol.asyncDispose]())
 
 async function failuresOf(work: (search: LifeCycleSearch) => Promise<unknown>) {

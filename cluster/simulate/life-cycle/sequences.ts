@@ -73,7 +73,7 @@ const OWN_STEPS = [
   "restarts",
 ]
 /** The most writes that a link and a sign-out take. */
-const WRITES = { link: 10, signOut: 4 }
+const WRITES = { link: 15, signOut: 4 }
 
 /** The steps that can follow, apart from the kills. */
 export function stepsAfter(words: Sequence): Sequence {

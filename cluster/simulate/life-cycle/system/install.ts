@@ -172,6 +172,8 @@ function replaceSystem(): void {
   Object.assign(crypto, { randomBytes: (size: number) => current().around.randomBytes(size) })
   const home = (): string => current().machine.home
   Object.assign(os, { homedir: home, tmpdir: home, networkInterfaces })
+  // With a user ID, the product would keep its notes in the real /run/user.
+  Object.assign(process, { getuid: undefined })
   Object.assign(sqlite, { DatabaseSync })
   // Only one process runs on a profile, so no other changes its files.
   Object.assign(fs, { watch: () => Object.assign(new net.Socket(), { close: () => {} }) })
