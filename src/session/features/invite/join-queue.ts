@@ -6,7 +6,7 @@ import { changedError, isQuorateError } from "../../../core/base/errors.ts"
 import { raceWithAbort } from "../../../io/machine/keep-alive.ts"
 import { profileDirectory } from "../../../io/machine/profile.ts"
 import type { JoinClusterOptions, Joined } from "../../contracts/types.ts"
-import { isInUse, savedLoginName } from "../../profile/state/joinable.ts"
+import { hasLeft, savedLoginName, wasUsed } from "../../profile/state/joinable.ts"
 import { hasJoinedWith } from "./join-steps.ts"
 
 export interface JoinAttempt extends JoinClusterOptions {
@@ -40,6 +40,7 @@ export async function joinInTurn(
       throw changedError(error, { login: savedLoginName(directory) })
     // The button that names the ticket's storage repeats this call, with the user's consent.
     const hasConsent = error.ticketStorage !== undefined && login !== undefined
-    throw hasConsent && isInUse(directory) ? changedError(error, { login }) : error
+    const mayNeedIt = wasUsed(directory) && !hasLeft(directory)
+    throw hasConsent && mayNeedIt ? changedError(error, { login }) : error
   })
 }

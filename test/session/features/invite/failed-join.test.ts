@@ -75,6 +75,20 @@ test(
   },
 )
 
+test("the consent is kept if only a standby login is left to give up", SLOW, async () => {
+  const { as, desk, laptop, ticket } = await home()
+  const refreshToken = await login(as, laptop)
+  await laptop.login({ standby: true, way: "browser", openBrowser: as.completeLogin })
+  as.revokeFamily(refreshToken)
+  await laptop.getToken({ mode: "force" }).catch(() => {})
+  const [discard] = await buttonsAfter(laptop.join(ticket))
+  const [throughStorage] = await buttonsAfter(laptop.perform(discard!, { ticket }))
+
+  await laptop.perform(throughStorage!, { ticket })
+
+  expect((await laptop.getToken()).accessToken).toBe(desk.peekToken().accessToken)
+})
+
 test("a button uses only the URL that its ticket may name", SLOW, async () => {
   const { laptop, path, ticket } = await home()
   const [button] = await buttonsAfter(laptop.join(ticket))
