@@ -13,7 +13,7 @@ import type { Storage } from "../../../core/ports/storage.ts"
 import { isStillThatLogin } from "../../../core/status/login-name.ts"
 import { writeDurably } from "../../../io/files/change-file.ts"
 import { emptyFolder, removeFile } from "../../../io/files/remove.ts"
-import { TICKETS_FOLDER } from "../../../io/machine/open-tickets.ts"
+import { withdrawTickets } from "../../../io/machine/open-tickets.ts"
 import {
   ASKED_FILE,
   CLUSTERS_FILE,
@@ -80,9 +80,10 @@ export function startOver(
   if (wasUsed(directory))
     writeDurably(join(directory.path, CLUSTERS_FILE), String(earlierClusters(directory.path) + 1))
   removeFile(join(directory.path, ASKED_FILE))
-  if (step === "found")
-    for (const folder of [directory.gatewayClients, join(directory.path, TICKETS_FOLDER)])
-      emptyFolder(folder)
+  if (step === "found") {
+    emptyFolder(directory.gatewayClients)
+    withdrawTickets(directory.path)
+  }
   const content = new Map(blobs.map(({ bytes, name }) => [name, bytes]))
   // The standby login is given up in this transaction too, although it has files of its own.
   if (hasStandbyFiles(directory.path)) content.set("old-standby", Uint8Array.of(1))

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest"
 
-import { openTickets } from "../../../../src/io/machine/open-tickets.ts"
+import { openTickets, watchWithdrawal } from "../../../../src/io/machine/open-tickets.ts"
 import { directory, loggedIn, login, open, server } from "../../profiles.ts"
 
 const cluster = { listen: ["127.0.0.1:0"] }
@@ -53,4 +53,15 @@ test("a device that leaves withdraws its tickets, and a logout doesn't", async (
   await other.signOut()
 
   expect(await unused.ended).toEqual({ type: "withdrawn" })
+})
+
+test("a process that was stalled sees the withdrawal even after the next login", async () => {
+  const { inviter, join, other, profile } = await home()
+  await join((await inviter.invite()).ticket)
+  const isWithdrawn = watchWithdrawal(profile)
+
+  await other.signOut()
+  await other.login({ access_token: "a", refresh_token: "r", expires_in: 3_600 })
+
+  expect(isWithdrawn()).toBe(true)
 })
