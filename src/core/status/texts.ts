@@ -85,6 +85,8 @@ export interface StageTexts {
   readonly inviteWarning?: string
   /** The advice of `completed()` if the new device hasn't started. */
   readonly unfinishedJoin?: string
+  /** Its advice if the new device has connected directly, although its ticket named the storage. */
+  readonly skippedStorage?: string
   /** The text of the error if a join has failed, and the ticket names a storage. */
   readonly ticketStorage?: string
   /** The label of the action `join` that uses that storage. */

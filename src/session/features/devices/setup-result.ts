@@ -1,12 +1,20 @@
 /** What `completed()` says about a device that has joined. */
 
 import { publicKeyFromMemberId } from "../../../core/refresh/state/member-id.ts"
-import { statusOfNewcomer, whenAlone } from "../../../core/status/alone.ts"
+import { hasVotingStorage, statusOfNewcomer, whenAlone } from "../../../core/status/alone.ts"
 import { adviceOf } from "../../../core/status/describe.ts"
 import { describeRemoval } from "../../../core/status/describe-actions.ts"
 import { fill } from "../../../core/status/fill.ts"
 import { type OwnTexts, stageTexts } from "../../../core/status/texts.ts"
 import type { ClusterStatus, InvitationEnd, Joiner, MemberStatus } from "../../contracts/types.ts"
+
+interface SetupFacts {
+  /** False if the device may have been ended before it saved its admission. */
+  readonly hasStarted: boolean
+  /** True if its ticket named the storage, and it has connected directly instead. */
+  readonly hasSkippedStorage: boolean
+  readonly refreshesWithoutQuorum: boolean
+}
 
 /** @param status the inviter's. */
 export function hasConnected(status: ClusterStatus, joiner: Joiner): boolean {
@@ -14,17 +22,11 @@ export function hasConnected(status: ClusterStatus, joiner: Joiner): boolean {
   return member !== undefined && member.neverMet !== true
 }
 
-/**
- * @param status the inviter's.
- * @param facts.hasStarted false if the device may have been ended before it saved its admission.
- */
+/** @param status the inviter's. */
 export function setupResult(
   status: ClusterStatus,
   joiner: Joiner,
-  {
-    hasStarted,
-    refreshesWithoutQuorum,
-  }: { readonly hasStarted: boolean; readonly refreshesWithoutQuorum: boolean },
+  { hasSkippedStorage, hasStarted, refreshesWithoutQuorum }: SetupFacts,
   texts?: OwnTexts,
 ): InvitationEnd {
   const member = memberOf(status, joiner)
@@ -39,8 +41,13 @@ export function setupResult(
     refreshesWithoutQuorum,
   })
   const [first] = precautions
-  const result = { type: "joined", joiner, worksAlone: getsTokens } as const
-  if (first === undefined) return result
+  // It probably lacks the URL or the access, which only its own status shows.
+  const isInDoubt = hasSkippedStorage && hasVotingStorage(there) && !refreshesWithoutQuorum
+  const result = { type: "joined", joiner, worksAlone: getsTokens && !isInDoubt } as const
+  if (first === undefined) {
+    const text = fill(stageTexts("en", texts).skippedStorage, { device: member.name })
+    return isInDoubt ? { ...result, advice: { code: "fix-storage", text } } : result
+  }
   // A vote and a standby login are for the new device, so the inviter can only remove.
   const { actions: _, ...advice } = adviceOf(there, first, stageTexts("en", texts))
   if (first.type !== "remove-replaced") return { ...result, advice }
