@@ -56,6 +56,7 @@ export const KEY_SEQUENCES: Readonly<Record<string, string>> = {
     "one grant, m1 signs out, m1 logs in as bob, m1 signs out, m1 logs in as bob, m1 logs out, m1 logs in as ada",
   "the last computer of a pair warns after its sign-out":
     "one grant, m0 signs out, m1 signs out, m0 logs in as ada, m1 logs in as ada",
+  "a removal on a computer that is shut out names the storage": "m0 removes m1, m1 removes m0",
 }
 
 const OWN_STEPS = [

@@ -137,6 +137,8 @@ export class User {
     const invited = await this.call(inviter, "makes a ticket", (session) => session.invite())
     if (invited.type !== "done") return invited
     const { ticket } = invited.value
+    // The inviter shares any login that the new computer makes.
+    this.judge.signsIn(inviter)
     await joiner.open()
     let outcome = await this.#join(joiner, ticket, first)
     for (let tries = 1; outcome.type === "failed" && !first && tries < TRIES; tries += 1) {
