@@ -11,8 +11,12 @@ import type { ClusterStatus, Coordinator, CurrentToken } from "../../../core/por
 /** How often a login looks for a logout in another process, in ms. */
 const POLL_MS = 100
 
-/** A logout ends the login on all devices, and a sign-out only on this one. */
-type Ending = "logout" | "sign-out"
+/**
+ * A logout ends the login on all devices, and the others only on this one. The last full device
+ * signs out with a logout, but can't leave.
+ */
+const ENDINGS = ["logout", "sign-out", "leave"] as const
+type Ending = (typeof ENDINGS)[number]
 
 /** A value that all processes of a profile share. Neither call throws. */
 export interface LogoutMark {
@@ -57,14 +61,15 @@ export class Logouts {
     const { clock, coordinator, logoutMark } = this.#parts
     const ended = new AbortController()
     const mark = logoutMark?.read()
-    let isForAllDevices = false
+    const endings = new Set<Ending>()
     const end = (ending: Ending): void => {
-      isForAllDevices ||= ending === "logout"
+      endings.add(ending)
       ended.abort(loggedOut())
     }
     const hasLoggedOut = (): boolean => {
       const now = logoutMark?.read() ?? null
-      if (now !== null && now !== mark) end(now.startsWith("logout") ? "logout" : "sign-out")
+      // A value that is only half written counts as the mildest ending, until it is read again.
+      if (now !== null && now !== mark) end(ENDINGS.find((one) => now.startsWith(one)) ?? "leave")
       return ended.signal.aborted
     }
     const poll = (): (() => void) =>
@@ -76,8 +81,7 @@ export class Logouts {
       if (hasLoggedOut()) throw loggedOut()
       const token = await save()
       if (!hasLoggedOut()) return token
-      // The cluster has this login now, so a logout would take it from the devices that stay.
-      if (!isForAllDevices && hasOtherFullMember(coordinator.status())) return token
+      if (keepsLogin(coordinator.status(), endings)) return token
       // The logout may have overtaken these tokens on their way to the member.
       if (coordinator.token()?.accessToken === tokens.accessToken)
         await coordinator.run("logout", {})
@@ -104,14 +108,18 @@ export interface LogoutWatch {
 
 /** A login that the server has refused, or that moves to another program, is dropped by a `logout` too. */
 function endingOf(command: CommandName, argument: unknown): Ending | null {
-  if (command === "leave" || command === "sign-out") return "sign-out"
+  if (command === "leave") return "leave"
+  if (command === "sign-out")
+    return (argument as CommandArgument<"sign-out">).refusesLast === true ? "leave" : "sign-out"
   if (command !== "logout") return command === "revoke" ? "logout" : null
   const { heir, refused } = argument as CommandArgument<"logout">
   return heir === undefined && refused !== true ? "logout" : null
 }
 
-function hasOtherFullMember({ cause, members }: ClusterStatus): boolean {
-  return cause !== "removed" && members.some((one) => !one.self && one.capability === "full")
+/** True if a full device stays, from which a logout would take the login that it has just got. */
+function keepsLogin({ cause, members }: ClusterStatus, endings: ReadonlySet<Ending>): boolean {
+  if (cause === "removed" || endings.has("logout")) return false
+  return !endings.has("sign-out") || members.some((one) => !one.self && one.capability === "full")
 }
 
 function loggedOut(): QuorateError {

@@ -10,6 +10,7 @@ import { expect, onTestFinished, test, vi } from "vitest"
 import type { LoginOptions, Session } from "../../../../src/index.ts"
 import { deleteProfile } from "../../../../src/admin/reset.ts"
 import { resolveLoginServer } from "../../../../src/io/oauth/login/login.ts"
+import { signOutWith } from "../../../../src/plugin/handover.ts"
 import { authorize } from "../../../../src/session/features/login/authorize.ts"
 import {
   AnswerQueue,
@@ -150,6 +151,21 @@ test.for([
   expect(await desk.getToken()).toMatchObject({ epoch: 2 })
   expect(failure).toBeNull()
   await expect.poll(() => failureOf(laptop.getToken())).not.toBeNull()
+})
+
+test.for([
+  { by: "this process", leave: (session: Session) => session.leave() },
+  { by: "another process", leave: (session: Session) => session.leave() },
+  { by: "the CLI", leave: (session: Session) => signOutWith(session, { refusesLast: true }) },
+])("a refused `leave` of $by doesn't log the only device out", async ({ by, leave }) => {
+  const [as, profile] = [await mockedServer(), directory()]
+  const session = await app(as, profile)
+  const other = by === "this process" ? session : await app(as, profile)
+  afterStore(() => expect(leave(other)).rejects.toMatchObject({ problem: "only_device" }))
+
+  await session.login(TOKENS)
+
+  expect((await session.getToken()).accessToken).toBe("at")
 })
 
 test("a logout that overtakes a login covers it on the other computers too", async () => {
