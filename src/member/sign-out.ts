@@ -184,7 +184,7 @@ async function risksOf(options: SignOutOptions): Promise<readonly SignOutRisk[]>
   const holdsLock =
     member.replicatedLog.parts.views.writtenState?.lock?.holder === member.context.self
   const tokens = !ownPairs.areCommitted() || isWorkerRunning(member) || holdsLock
-  return signOutRisksOf(member.status(), { tokens })
+  return signOutRisksOf(member.status(), { revocation, tokens })
 }
 
 function revocationPending(): QuorateError {

@@ -150,6 +150,24 @@ test.for([
   expect((await refusal(home, signOut(laptop))).button).toMatchObject({ risks: ["tokens"] })
 })
 
+test("the warning names a late response whose revocation is pending", async () => {
+  const apart = await laptopOffline()
+  const { desk, home, laptop, storage } = apart
+  await refreshAndGoOffline(apart)
+  await apart.open(desk)
+  await home.finish(desk.application.session.logout({ revoke: true }))
+  apart.off(desk)
+  storage.unreachableFrom.clear()
+  laptop.application.session.getToken({ mode: "force" }).catch(() => {})
+  await home.until("the laptop knows of the logout", () => laptop.status().cause === "logged_out")
+  laptop.member.offline = true
+  await home.runFor(60_000)
+
+  const { button } = await refusal(home, signOut(laptop))
+
+  expect(button).toMatchObject({ type: "sign-out", risks: ["revocation"] })
+})
+
 test("a button of an earlier login is refused, even if only its own attempt shows that", async () => {
   const apart = await laptopOffline()
   const { desk, home, laptop, storage } = apart
