@@ -163,15 +163,28 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
           request,
         )) as CommandReturnValue<C>
       }
+      if (command === "sign-out")
+        return (await this.#signOut(
+          argument as CommandArgument<"sign-out">,
+        )) as CommandReturnValue<C>
       const answer = await this.#options.shared.run(command, argument)
-      // The last device signs out with a logout. A sign-out that has failed changes nothing.
-      if (command === "sign-out") await this.#standby.endIfAfterLogout()
       // The tokens may be those of the current login, whose version callers know by another number.
       const isRenumbered = command === "login" && this.#selector.selection !== null
       return isRenumbered ? ((this.token() ?? answer) as CommandReturnValue<C>) : answer
     } finally {
       await this.#standby.check()
     }
+  }
+
+  async #signOut(request: CommandArgument<"sign-out">): Promise<void> {
+    const { shared, store } = this.#options
+    const id = store.readBinding()?.id
+    await shared.run("sign-out", request)
+    // The last device signs out with a logout. A sign-out that has failed changes nothing.
+    await this.#standby.endIfAfterLogout()
+    await this.#standby.check()
+    // Another process may have ended the binding first, and not deleted the tokens yet.
+    if (id != null && store.readBinding()?.id !== id) await store.delete(id, { revoke: false })
   }
 
   /** True if the log on the disk says so. The status does only once there is a quorum. */

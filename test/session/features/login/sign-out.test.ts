@@ -3,7 +3,7 @@
 // When `signOut()` resolves, the device's keys open no working refresh token.
 
 import { execFileSync } from "node:child_process"
-import { mkdirSync, renameSync, writeFileSync } from "node:fs"
+import { globSync, mkdirSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
@@ -156,6 +156,19 @@ test("an IPC client signs out without a quorum, and its button is void in the ne
   await login(as, client)
   await expect(client.perform(button)).rejects.toMatchObject({ problem: "not_offered" })
   expect(await laptop.session.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+})
+
+test("the standby login is gone when an IPC client's sign-out resolves", async () => {
+  const { as, laptop } = await paired()
+  const { profile, session } = laptop
+  await session.login({ standby: true, way: "browser", openBrowser: as.completeLogin })
+  const client = await open({ profile })
+  const stores = (): string[] => globSync("standby/*/state.db", { cwd: profile })
+  expect(stores()).toHaveLength(1)
+
+  await client.signOut()
+
+  expect(stores()).toEqual([])
 })
 
 test("a removed device that has handed a pair in asks, at a sign-out and at a login", async () => {
