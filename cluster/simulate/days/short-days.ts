@@ -99,6 +99,10 @@ export function searchesOf(depth: number): readonly Search[] {
           "m0 logs out, five minutes pass, m1 ensures a login",
         ]),
     ),
+    // The device applies the newer login before it has a quorum for its logout.
+    search(`three computers, no storage, ${SEVERAL_GRANTS}, m2 goes away, m2 logs out`, [
+      "m0 logs in, m2 comes home, m0 needs a token",
+    ]),
     // If the probes succeed, the early resends are used up, and a committer waits for the next.
     search(`HEAD works, ${SEVERAL_GRANTS}, two hours pass, m0 meets a 502, ${SLOWER}`, [
       "m0 quits and stops its committer",
