@@ -6,7 +6,15 @@ import { adviceOf } from "../../../core/status/describe.ts"
 import { describeRemoval } from "../../../core/status/describe-actions.ts"
 import { fill } from "../../../core/status/fill.ts"
 import { type OwnTexts, stageTexts } from "../../../core/status/texts.ts"
-import type { ClusterStatus, InvitationEnd, Joiner, MemberStatus } from "../../contracts/types.ts"
+import type { ServedInvitation } from "../../contracts/device-types.ts"
+import type {
+  ClusterStatus,
+  InvitationEnd,
+  Joiner,
+  MemberStatus,
+  Session,
+} from "../../contracts/types.ts"
+import { waitUntil } from "../status/wait-for-status.ts"
 
 interface SetupFacts {
   /** False if the device may have been ended before it saved its admission. */
@@ -16,10 +24,28 @@ interface SetupFacts {
   readonly refreshesWithoutQuorum: boolean
 }
 
-/** @param status the inviter's. */
-export function hasConnected(status: ClusterStatus, joiner: Joiner): boolean {
-  const member = memberOf(status, joiner)
-  return member !== undefined && member.neverMet !== true
+/**
+ * A device that has come through the storage writes to it, unless it gets its log over a connection.
+ *
+ * @returns false if it does neither, or the signal aborts.
+ */
+export async function waitUntilStarted(
+  inviter: Pick<Session, "status">,
+  { hasWritten }: Pick<ServedInvitation, "hasWritten">,
+  joiner: Joiner,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const hasConnected = (status: ClusterStatus): boolean => {
+    const member = memberOf(status, joiner)
+    return member !== undefined && member.neverMet !== true
+  }
+  if (signal.aborted) return false
+  if (hasConnected(inviter.status())) return true
+  if (joiner.throughStorage !== true) return false
+  const decided = new AbortController()
+  const over = AbortSignal.any([signal, decided.signal])
+  const connecting = waitUntil(inviter, over, Infinity, hasConnected).catch(() => false)
+  return Promise.race([hasWritten(over), connecting]).finally(() => decided.abort())
 }
 
 /** @param status the inviter's. */
