@@ -59,7 +59,7 @@ export function setupResult(
   if (member === undefined) return { type: "joined", joiner, worksAlone: false }
   if (!hasStarted) {
     const text = fill(stageTexts("en", texts).unfinishedJoin, { device: member.name })
-    return { type: "joined", joiner, worksAlone: false, advice: { code: "finish-join", text } }
+    return { type: "joined", joiner, worksAlone: false, advice: { code: "finish-setup", text } }
   }
   const there = statusOfNewcomer(status, member.id)
   const { getsTokens, precautions } = whenAlone(there, {
