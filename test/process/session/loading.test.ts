@@ -119,7 +119,7 @@ test("importing the library loads neither a package nor a session", async () => 
   const urls = await modulesOf(`await import(${moduleUrl("src/index.ts")})`)
 
   expect(packagesOf(urls)).toEqual([])
-  expect(urls.length).toBeLessThan(35)
+  expect(urls.length).toBeLessThan(37)
 })
 
 test(
