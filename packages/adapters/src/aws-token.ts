@@ -5,11 +5,10 @@
  */
 
 import { type Endpoint, endpointOf } from "#http/endpoint-pauses"
-import { RejectedTokens } from "#http/rejected-tokens"
+import { RecentTokens, RejectedTokens } from "#http/rejected-tokens"
 import { isSameAccount } from "#http/same-account"
 import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"
-import { RecentTokens } from "./recent-tokens.ts"
 
 /**
  * A client asks again if a token expires within five minutes. With this short life it asks before

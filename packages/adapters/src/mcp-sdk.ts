@@ -8,13 +8,12 @@ import type { OAuthClientProvider } from "@modelcontextprotocol/sdk/client/auth.
 
 import { endpointOf } from "#http/endpoint-pauses"
 import { attemptOf } from "#http/fetch"
-import { RejectedTokens } from "#http/rejected-tokens"
+import { RecentTokens, RejectedTokens } from "#http/rejected-tokens"
 import { isQuorateError } from "#base/errors"
 import { readTokens } from "#oauth/answers/tokens"
 import type { TokenResponse } from "#oauth/types"
 import type { Session, Token } from "#api/types"
 import { plainToken } from "./plain-token.ts"
-import { RecentTokens } from "./recent-tokens.ts"
 
 type OAuthTokens = NonNullable<Awaited<ReturnType<OAuthClientProvider["tokens"]>>>
 
