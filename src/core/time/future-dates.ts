@@ -17,8 +17,9 @@ export interface FutureDate {
 /** A member that starts opens the last few pairs of its log again. */
 const DATES_MAX = 8
 
+/** Replaces an earlier record of the same pair. */
 export function withDate(dates: readonly FutureDate[], date: FutureDate): readonly FutureDate[] {
-  return [...dates, date].slice(-DATES_MAX)
+  return [...dates.filter((one) => one.issuedAtMs !== date.issuedAtMs), date].slice(-DATES_MAX)
 }
 
 /** Applies a correction of the time. */

@@ -118,7 +118,9 @@ function isAlike(a: SavedTime, b: SavedTime): boolean {
     Math.abs(left - right) < WRITE_CHANGE_MS_MIN
   const same = a.source === b.source && a.boot === b.boot && a.sure === b.sure
   if (a.movedAtMs !== b.movedAtMs || a.guessedAtMs !== b.guessedAtMs) return false
-  if (a.futureDates.at(-1)?.issuedAtMs !== b.futureDates.at(-1)?.issuedAtMs) return false
+  const [dateA, dateB] = [a.futureDates.at(-1), b.futureDates.at(-1)]
+  if (dateA?.issuedAtMs !== dateB?.issuedAtMs) return false
+  if (!near(dateA?.seenAtMs ?? 0, dateB?.seenAtMs ?? 0)) return false
   if (a.disagreement !== b.disagreement || a.jumpedAtUptimeMs !== b.jumpedAtUptimeMs) return false
   return same && near(a.baseMs, b.baseMs) && near(a.wallBaseMs, b.wallBaseMs)
 }

@@ -7,7 +7,7 @@ import { lifeOfJwt } from "../oauth/answers/lifetime.ts"
 import { issueDateErrorMs } from "../refresh/issue-date.ts"
 import { CLOCK_UNCERTAINTY_MS } from "../refresh/timings.ts"
 import { isSettledBy, type SeenPair } from "./disagreement.ts"
-import { withDate } from "./future-dates.ts"
+import { type FutureDate, withDate } from "./future-dates.ts"
 import {
   disagree,
   disputedMs,
@@ -47,7 +47,10 @@ export function datePair(
 /** Dates a pair no later than it was first seen. See `future-dates.ts`. */
 function firstSeen(before: ServerTime, at: Reading, issuedAtMs: number): DatedPair {
   const seenAtMs = nowMs(before, at)
-  const known = before.futureDates.find((one) => one.issuedAtMs === issuedAtMs)
+  // Before a restart of the machine, the pair may have been seen at a guessed time that was ahead.
+  const isPossible = (one: FutureDate): boolean =>
+    !before.sure || one.seenAtMs - seenAtMs <= CLOCK_UNCERTAINTY_MS
+  const known = before.futureDates.find((one) => one.issuedAtMs === issuedAtMs && isPossible(one))
   // If no member or server has told the time, a restart of the machine goes back to the wall clock.
   const keptMs = before.source === "wall" ? Math.min(seenAtMs, at.wallMs) : seenAtMs
   if (known === undefined && issuedAtMs - keptMs > CLOCK_UNCERTAINTY_MS) {

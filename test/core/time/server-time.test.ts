@@ -389,6 +389,26 @@ test("a clock that is set right after a reboot shows the end of a token that was
   expect(server.nowMs() - issuedAtMs).toBeGreaterThan(2 * HOUR)
 })
 
+test("the server's time refutes a guessed time at which a pair was seen before a reboot", () => {
+  const { boot, clock: firstClock, open, scheduler } = machine(0)
+  const first = open()
+  first.learn(answer(START + scheduler.nowMs, firstClock.wallMs()), first.read())
+  scheduler.runFor(MINUTE)
+  const issuedAtMs = START + 2 * HOUR
+  boot(scheduler.nowMs).open().issuedBy(issuedAtMs, false)
+  scheduler.runFor(MINUTE)
+  const { clock, open: openAgain } = boot(scheduler.nowMs)
+  const server = openAgain()
+  expect(server.issuedBy(issuedAtMs, false)).toBe(issuedAtMs)
+
+  server.learn(answer(START + scheduler.nowMs, clock.wallMs()), server.read())
+
+  const seenAtMs = server.nowMs()
+  expect(server.issuedBy(issuedAtMs, false)).toBe(seenAtMs)
+  scheduler.runFor(MINUTE)
+  expect(openAgain().issuedBy(issuedAtMs, false)).toBe(seenAtMs)
+})
+
 test("a peer's later time shortens a token's life until the server refutes it, and then no more", () => {
   const { clock, open, scheduler } = machine(0)
   const server = open()
