@@ -46,6 +46,21 @@ test("a third computer gets a vote only with --vote", { tags: "long" }, async ()
   expect(members.find(({ name }) => name === "container")?.role).toBe("learner")
 })
 
+test("--vote holds for the ticket beside a code", { tags: "full" }, async () => {
+  const { one } = await runningDesk()
+  const link = async (name: string, ticket: string): Promise<void> => {
+    const at = ["--profile", join(one.directory, name), "--name", name, "--key", "file"]
+    expect(await one.run("join", ticket, "--yes", ...LOOPBACK, ...at)).toMatchObject({ code: 0 })
+  }
+  await link("laptop", (await one.run("invite")).stdout.trim())
+
+  const [ticket] = await one.start("invite", "--code", "--vote", "--json").prints(/QUORATE2[^"]+/)
+  await link("studio", ticket)
+
+  const members = (await one.json("devices")).value["members"] as unknown as MemberStatus[]
+  expect(members.find(({ name }) => name === "studio")?.role).toBe("voter")
+})
+
 test("`invite` and `status` say if the ticket's storage fails", { tags: "long" }, async () => {
   const { one, repository } = await runningDesk()
   const tickets = async (): Promise<unknown> => (await one.json("status")).value["tickets"]
