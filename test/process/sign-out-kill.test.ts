@@ -9,6 +9,7 @@ import { profileDirectory } from "../../src/io/machine/profile.ts"
 import { sqliteView } from "../../src/io/storage/sqlite.ts"
 import { isAbandoned } from "../../src/member/membership/mark.ts"
 import { readStoredLogin } from "../../src/session/profile/state/cached-token.ts"
+import { gitStorage } from "../session/git-storage.ts"
 import { directory, loggedIn, login, open, server } from "../session/profiles.ts"
 import { child, moduleUrl } from "./children.ts"
 
@@ -17,6 +18,32 @@ const until = (holds: () => unknown): Promise<unknown> => vi.waitUntil(holds, 30
 const STEPS_MAX = 20
 
 type Case = "with a quorum" | "without a quorum" | "beside a running worker"
+
+/** Starts a process that signs out at SIGUSR2. */
+function signingOut(
+  profile: string,
+  { force, refreshes, step }: { force: boolean; refreshes: boolean; step: number },
+) {
+  return child(`
+    import { once } from "node:events"
+    import { DatabaseSync } from "node:sqlite"
+    import { openSession } from ${moduleUrl("src/index.ts")}
+    const session = await openSession({ profile: ${JSON.stringify(profile)}, waitForMember: true })
+    setInterval(() => {}, 1_000)
+    await session.catchUp()
+    if (${refreshes}) session.getToken({ mode: "force" }).catch(() => {})
+    const started = once(process, "SIGUSR2")
+    console.log("ready")
+    await started
+    const { exec } = DatabaseSync.prototype
+    let seen = 0
+    DatabaseSync.prototype.exec = function (sql) {
+      if (sql === "COMMIT" && ++seen === ${step}) process.kill(process.pid, "SIGKILL")
+      return exec.call(this, sql)
+    }
+    await session.signOut({ force: ${force} })
+    process.stdout.write("signed out\\n", () => process.kill(process.pid, "SIGKILL"))`)
+}
 
 async function signOutUntilKilled(kind: Case, step: number) {
   const onCommit = vi.fn<() => void>()
@@ -27,25 +54,11 @@ async function signOutUntilKilled(kind: Case, step: number) {
   await first.getToken()
   await first.close()
   if (kind === "beside a running worker") as.knobs.delayAfterCommitMs = Infinity
-  const laptop = child(`
-    import { once } from "node:events"
-    import { DatabaseSync } from "node:sqlite"
-    import { openSession } from ${moduleUrl("src/index.ts")}
-    const session = await openSession({ profile: ${JSON.stringify(profile)}, waitForMember: true })
-    setInterval(() => {}, 1_000)
-    await session.catchUp()
-    if (${kind === "beside a running worker"}) session.getToken({ mode: "force" }).catch(() => {})
-    const started = once(process, "SIGUSR2")
-    console.log("ready")
-    await started
-    const { exec } = DatabaseSync.prototype
-    let seen = 0
-    DatabaseSync.prototype.exec = function (sql) {
-      if (sql === "COMMIT" && ++seen === ${step}) process.kill(process.pid, "SIGKILL")
-      return exec.call(this, sql)
-    }
-    await session.signOut({ force: ${kind !== "with a quorum"} })
-    process.stdout.write("signed out\\n", () => process.kill(process.pid, "SIGKILL"))`)
+  const laptop = signingOut(profile, {
+    step,
+    force: kind !== "with a quorum",
+    refreshes: kind === "beside a running worker",
+  })
   expect(await laptop.line()).toBe("ready")
   if (kind === "beside a running worker") await until(() => onCommit.mock.calls.length > 0)
   if (kind !== "with a quorum") await desk.session.close()
@@ -86,5 +99,33 @@ test.for<Case>(["with a quorum", "without a quorum", "beside a running worker"])
       outcomes.add(hasResolved ? "resolved" : hasStayed ? "stayed" : "finished")
     }
     expect([...outcomes].toSorted()).toEqual(["finished", "resolved", "stayed"])
+  },
+)
+
+test(
+  "a killed sign-out on the last device can be repeated, and then leaves no token",
+  { skip: process.platform === "win32", tags: "full" },
+  async () => {
+    for (let step = 1, hasResolved = false; !hasResolved; step += 1) {
+      expect(step).toBeLessThan(STEPS_MAX)
+      const as = await server({ accessTokenTtlSeconds: 3_600 })
+      const storage = gitStorage()
+      const options = { cluster: { ...cluster, witnessStorage: storage.url } }
+      const { profile, session: first } = await loggedIn(as, options)
+      await until(() => first.status().storageWitness === "ok")
+      await first.close()
+      const desk = signingOut(profile, { step, force: false, refreshes: false })
+      expect(await desk.line()).toBe("ready")
+      desk.process.kill("SIGUSR2")
+      hasResolved = (await desk.rest()).includes("signed out")
+      const session = await open({ profile, ...options })
+
+      if (!hasResolved) await session.signOut()
+
+      const tokens = await readableTokens(profile, storage.objects())
+      expect(tokens.filter((token) => as.isAlive(token))).toEqual([])
+      await login(as, session)
+      await session.close()
+    }
   },
 )

@@ -96,4 +96,8 @@ export class SimulatedStandbyStore implements StandbyStore {
     if (revoke && family !== null) server.revoke(family)
     return true
   }
+
+  async deleteUnbound(): Promise<void> {
+    for (const id of this.profiles.keys()) if (id !== this.#binding?.id) this.profiles.delete(id)
+  }
 }

@@ -178,13 +178,12 @@ export class StandbySwitch extends Announcer<CoordinatorEvent> implements TokenS
 
   async #signOut(request: CommandArgument<"sign-out">): Promise<void> {
     const { shared, store } = this.#options
-    const id = store.readBinding()?.id
     await shared.run("sign-out", request)
     // The last device signs out with a logout. A sign-out that has failed changes nothing.
     await this.#standby.endIfAfterLogout()
     await this.#standby.check()
-    // Another process may have ended the binding first, and not deleted the tokens yet.
-    if (id != null && store.readBinding()?.id !== id) await store.delete(id, { revoke: false })
+    // A process may have ended the binding, and been killed before it deleted the tokens.
+    await store.deleteUnbound()
   }
 
   /** True if the log on the disk says so. The status does only once there is a quorum. */

@@ -16,7 +16,7 @@ import type { SqliteStorage } from "../../../io/storage/sqlite.ts"
 import { encodeAdmission } from "../../../io/wire/admission.ts"
 import type { FirstLog } from "../../profile/setup/first-log.ts"
 import type { Profile } from "../../profile/setup/profile.ts"
-import { deleteStandbyFiles, StandbyFiles } from "../../profile/standby/files.ts"
+import { deleteStandbyFiles, hasStandbyFiles, StandbyFiles } from "../../profile/standby/files.ts"
 
 /** All other blobs are deleted, among them the URL and the keys of a storage witness. */
 const KEPT: readonly BlobName[] = [
@@ -56,6 +56,8 @@ export function eraseProfile(
     // A founder's ID would otherwise follow from its keys.
     ["admission", encodeAdmission({ contacts, founders, incarnation, member })],
   ])
+  // If the session is killed before it has deleted them, the next start does it.
+  if (hasStandbyFiles(directory.path)) blobs.set("old-standby", Uint8Array.of(1))
   for (const name of KEPT) {
     const bytes = storage.readBlob(name)
     if (bytes !== null) blobs.set(name, bytes)

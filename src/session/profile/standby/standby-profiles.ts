@@ -89,13 +89,17 @@ export async function deleteStandbyProfile(
 }
 
 /** Deletes the profiles that remained because a process was killed, or kept their files open. */
-async function deleteLeftovers(parent: ProfileDirectory, key: AtRestCipher): Promise<void> {
+export async function deleteLeftovers(
+  parent: ProfileDirectory,
+  key: AtRestCipher,
+  ageMsMin: number = CREATING_MS,
+): Promise<void> {
   const current = new StandbyFiles(parent.path, key).readBinding()?.id
   const names = tryOrNull(() => readdirSync(join(parent.path, STANDBY_FOLDER))) ?? []
   for (const id of names.filter((name) => isStandbyId(name) && name !== current)) {
     const path = standbyProfile(parent.path, id)
     const changedMs = tryOrNull(() => statSync(path).mtimeMs) ?? Infinity
-    if (Date.now() - changedMs > CREATING_MS) await deleteFolder(path)
+    if (Date.now() - changedMs > ageMsMin) await deleteFolder(path)
   }
 }
 

@@ -64,6 +64,11 @@ export class ProfileStandbyStore extends StandbyFiles implements StandbyStore {
     const { directory, key } = this.#options
     return (await profiles()).deleteStandbyProfile(directory, key, id, revoke)
   }
+
+  async deleteUnbound(): Promise<void> {
+    const { directory, key } = this.#options
+    await (await profiles()).deleteLeftovers(directory, key, -Infinity)
+  }
 }
 
 /**

@@ -124,4 +124,6 @@ export interface StandbyStore extends FindingStore {
    * @returns false if the revocation was wanted and the server didn't confirm it.
    */
   delete(id: string, options: { readonly revoke: boolean }): Promise<boolean>
+  /** Deletes each profile that the binding doesn't name, even one that is being created. */
+  deleteUnbound(): Promise<void>
 }

@@ -2,8 +2,7 @@
 
 // When `signOut()` resolves, the device's keys open no working refresh token.
 
-import { execFileSync } from "node:child_process"
-import { globSync, mkdirSync, renameSync, writeFileSync } from "node:fs"
+import { cpSync, globSync, mkdirSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 import { expect, test, vi } from "vitest"
@@ -11,6 +10,7 @@ import { expect, test, vi } from "vitest"
 import type { AuthorizationServer } from "../../../../cluster/authorization-server/start.ts"
 import { readableTokens } from "../../../../cluster/simulate/life-cycle/readable-tokens.ts"
 import { describeError, type Session, type StageAction } from "../../../../src/index.ts"
+import { gitStorage } from "../../git-storage.ts"
 import { directory, loggedIn, login, open, server } from "../../profiles.ts"
 
 const cluster = { listen: ["127.0.0.1:0"] }
@@ -20,22 +20,6 @@ const ownId = (session: Session) => session.status().members.find(({ self }) => 
 async function refusal(call: Promise<unknown>) {
   const error: unknown = await call.then(() => null).catch((thrown) => thrown)
   return { error, button: describeError(error).actions[0] as StageAction }
-}
-
-function gitStorage() {
-  const url = join(directory(), "witness.git")
-  execFileSync("git", ["init", "--quiet", "--bare", url])
-  let path = url
-  const git = (...args: string[]): Buffer => execFileSync("git", ["-C", path, ...args])
-  const objectOf = (ref: string): Buffer =>
-    git("cat-file", "blob", /blob (\w+)/.exec(String(git("ls-tree", ref)))?.[1] ?? "")
-  const refs = (): string[] => String(git("for-each-ref", "--format=%(refname)")).match(/.+/g) ?? []
-  const move = (to: string): void => (renameSync(path, to), void (path = to))
-  return {
-    url,
-    objects: () => refs().map(objectOf),
-    setReachable: (isReachable: boolean) => move(isReachable ? url : `${url}.away`),
-  }
 }
 
 async function workingTokens(as: AuthorizationServer, profile: string, objects: Uint8Array[] = []) {
@@ -129,6 +113,32 @@ test("if the storage can't be cleaned, the button erases the keys", async () => 
   expect(await tokens()).toEqual([])
 })
 
+test.for([false, true])(
+  "a restored copy that seems to be the last device spares the others (gateway's client: %s)",
+  { tags: "full" },
+  async (hasClient) => {
+    const { as, profile, session, storage } = await lastDevice("single")
+    const options = { cluster: { ...cluster, witnessStorage: storage.url } }
+    await session.close()
+    const copy = directory()
+    cpSync(profile, copy, { recursive: true })
+    const desk = await open({ profile, ...options })
+    const invitation = await desk.invite()
+    const laptop = await open({ profile: directory(), ticket: invitation.ticket, ...options })
+    await invitation.completed()
+    await laptop.getToken({ mode: "force" })
+    await desk.close()
+    if (hasClient) addGatewayClient(copy)
+    const restored = await open({ profile: copy, ...options })
+
+    await restored.signOut({ force: true })
+
+    expect(await workingTokens(as, copy, storage.objects())).toEqual([])
+    await laptop.getToken({ mode: "force" })
+    expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
+  },
+)
+
 test("a single device without a storage only logs out", async () => {
   const as = await server()
   const { profile, session } = await loggedIn(as)
@@ -169,6 +179,40 @@ test("the standby login is gone when an IPC client's sign-out resolves", async (
   await client.signOut()
 
   expect(stores()).toEqual([])
+})
+
+/** @returns a function that restores the standby login's profile, as if a kill had spared it. */
+async function withStandby(as: AuthorizationServer, profile: string, session: Session) {
+  await session.login({ standby: true, way: "browser", openBrowser: as.completeLogin })
+  const [folder, copy] = [join(profile, "standby"), directory()]
+  cpSync(folder, copy, { recursive: true, filter: (path) => !statSync(path).isSocket() })
+  return () => cpSync(copy, folder, { recursive: true })
+}
+
+test("the next start deletes a standby login that a killed sign-out has left", async () => {
+  const { as, laptop } = await paired()
+  const { profile, session } = laptop
+  const restore = await withStandby(as, profile, session)
+  await session.signOut()
+  await session.close()
+  restore()
+
+  await open({ profile, cluster, waitForMember: true })
+
+  expect(globSync("standby/*/state.db", { cwd: profile })).toEqual([])
+})
+
+test("the last device's sign-out deletes a standby login that a killed one has left", async () => {
+  const { as, desk, laptop } = await paired()
+  const { profile, session } = desk
+  const restore = await withStandby(as, profile, session)
+  await laptop.session.signOut()
+  await session.signOut()
+  restore()
+
+  await session.signOut()
+
+  expect(globSync("standby/*/state.db", { cwd: profile })).toEqual([])
 })
 
 test("a removed device that has handed a pair in asks, at a sign-out and at a login", async () => {
