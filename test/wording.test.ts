@@ -22,7 +22,6 @@ const READ_OTHERS = [
   "packages/fleet/src/stores/redis-link.ts",
   "src/core/base/late.ts",
   "src/io/files/sqlite.ts",
-  "src/io/witness-storage/git-error.ts",
 ]
 
 test("no code searches one of quorate's own hints or messages", () => {

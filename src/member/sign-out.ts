@@ -1,7 +1,7 @@
 /**
  * Signs this device out. Once that has succeeded, its keys open no working refresh token, neither
  * in its profile nor in the storage witness's object. Only a revocation that the user has asked for
- * is sent, because at many servers it would end the logins of other computers too.
+ * is sent, because at many servers it would revoke the grants of other computers too.
  *
  * A device leaves the cluster. The last full one can't, so it logs out, and then erases what is
  * left of the login. If that doesn't work, the device keeps its tokens until its user has confirmed

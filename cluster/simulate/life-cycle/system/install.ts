@@ -51,7 +51,7 @@ registerHooks({
   },
 })
 
-/** In a module's queue of promises, a killed process would block the next one for good. */
+/** In a module's queue of promises, a killed process would block the next one forever. */
 function withOwnQueues(loaded: LoadFnOutput): LoadFnOutput {
   const text = Buffer.from(loaded.source as Uint8Array).toString()
   const source = text.replaceAll(/^(const \w+ = new )(?=Map<string, Promise<)/gm, "$1Process")

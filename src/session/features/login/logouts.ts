@@ -1,5 +1,5 @@
 /**
- * Ends the logins that are in progress when this device's user logs out or signs out. The log can't
+ * Cancels the logins in progress when this device's user logs out or signs out. The log can't
  * tell: a logout changes nothing in it before the first login, or after another logout.
  */
 
@@ -12,7 +12,7 @@ import type { ClusterStatus, Coordinator, CurrentToken } from "../../../core/por
 const POLL_MS = 100
 
 /**
- * A logout ends the login on all devices, and the others only on this one. The last full device
+ * A logout applies to all devices, and the other commands only to this one. The last full device
  * signs out with a logout, but can't leave.
  */
 const ENDINGS = ["logout", "sign-out", "leave"] as const
@@ -41,7 +41,7 @@ export class Logouts {
     this.#parts = parts
   }
 
-  /** Returns the same coordinator, whose logouts first end the logins in progress. */
+  /** Returns the same coordinator, whose logouts first cancel the logins in progress. */
   watch(coordinator: Coordinator): Coordinator {
     return {
       ...coordinator,
@@ -106,7 +106,7 @@ export interface LogoutWatch {
   readonly store: (login: LoginTokens, save: () => Promise<CurrentToken>) => Promise<CurrentToken>
 }
 
-/** A login that the server has refused, or that moves to another program, is dropped by a `logout` too. */
+/** A `logout` also drops a login that the server has refused, or that moves to another program. */
 function endingOf(command: CommandName, argument: unknown): Ending | null {
   if (command === "leave") return "leave"
   if (command === "sign-out")

@@ -1,4 +1,4 @@
-/** The storage that a ticket names. Whoever made the ticket chose it, so it is only a suggestion. */
+/** The storage that a ticket names. The inviter chose it, so it is only a suggestion. */
 
 import { tryOrNull } from "../../../core/base/errors.ts"
 import { parseTicket } from "../../../io/crypto/ticket.ts"
