@@ -4,8 +4,14 @@ import { join } from "node:path"
 
 import { directory } from "./profiles.ts"
 
+interface GitStorage {
+  readonly url: string
+  readonly objects: () => Buffer[]
+  readonly setReachable: (isReachable: boolean) => void
+}
+
 /** A git repository for a storage witness, whose current objects a test can read. */
-export function gitStorage() {
+export function gitStorage(): GitStorage {
   const url = join(directory(), "witness.git")
   execFileSync("git", ["init", "--quiet", "--bare", url])
   let path = url

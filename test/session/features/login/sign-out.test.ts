@@ -9,7 +9,12 @@ import { expect, test, vi } from "vitest"
 
 import type { AuthorizationServer } from "../../../../cluster/authorization-server/start.ts"
 import { readableTokens } from "../../../../cluster/simulate/life-cycle/readable-tokens.ts"
-import { describeError, type Session, type StageAction } from "../../../../src/index.ts"
+import {
+  describeError,
+  describeStage,
+  type Session,
+  type StageAction,
+} from "../../../../src/index.ts"
 import { gitStorage } from "../../git-storage.ts"
 import { directory, loggedIn, login, open, server } from "../../profiles.ts"
 
@@ -102,6 +107,43 @@ test.for(["single", "former pair"] as const)(
     expect(ownId(session)).toBe(id)
   },
 )
+
+test.for([
+  ["primary", "browser"],
+  ["primary", "given tokens"],
+  ["IPC client", "given tokens"],
+])(
+  "a login that the last device's sign-out prompts gets a new cluster (%s, %s)",
+  async ([role, way]) => {
+    const { as, profile, session } = await lastDevice("single")
+    const watcher = role === "primary" ? session : await open({ profile })
+    const tokens = await as.mint()
+    const prompted = Promise.withResolvers<unknown>()
+    const stop = watcher.subscribe(() => {
+      if (watcher.status().stage !== "relogin") return
+      stop()
+      prompted.resolve(
+        way === "browser"
+          ? watcher.ensureLogin({ way, openBrowser: as.completeLogin })
+          : watcher.login(tokens),
+      )
+    })
+
+    await Promise.all([session.signOut(), prompted.promise])
+
+    expect(await watcher.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
+  },
+)
+
+test("the sign-out of a computer that was never linked names no other devices", async () => {
+  const { session } = await lastDevice("single")
+
+  await session.signOut()
+
+  const error = await session.getToken().catch(describeError)
+  for (const shown of [describeStage(session.status()), error])
+    expect(shown).toMatchObject({ text: expect.not.stringMatching(/your (other )?devices/) })
+})
 
 test("if the storage can't be cleaned, the button erases the keys", async () => {
   const { profile, session, storage, tokens } = await lastDevice("single")
