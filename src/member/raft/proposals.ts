@@ -155,7 +155,7 @@ export class Proposals {
 }
 
 export function noQuorumError(): QuorateError {
-  return new QuorateError("NO_QUORUM", "retryable", "no quorum responded within 30 s", {
+  return new QuorateError("NO_QUORUM", "retryable", "no quorum responded in time", {
     hint: "start more of the cluster's members, or check `status().members`",
   })
 }

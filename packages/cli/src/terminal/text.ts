@@ -17,7 +17,7 @@ const WIDE_ONES = new RegExp(`[${WIDE}]`, "gu")
  * on one line.
  */
 const PIECES = new RegExp(
-  String.raw`\x60[^\x60]+\x60\S*|(?<=: )(?:quorate|@reboot) .+|[${WIDE}]|[^\s${WIDE}]+|\s+`,
+  String.raw`\x60[^\x60]+\x60\S*|(?<=: )(?<!^quorate: )(?:quorate|@reboot) .+|[${WIDE}]|[^\s${WIDE}]+|\s+`,
   "gu",
 )
 const COLOURS = new RegExp(String.raw`\x1B\[\d{1,2}m`, "g")

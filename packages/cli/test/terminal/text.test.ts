@@ -90,6 +90,9 @@ test("a long line continues under its last column, and never breaks a command or
   expect(
     wrapTerminalText("quorate runs here. For good: quorate up --yes\nsee `quorate up`", 30),
   ).toBe("quorate runs here. For good:\nquorate up --yes\nsee `quorate up`")
+  expect(wrapTerminalText("quorate: quorate stops here now", 24)).toBe(
+    "quorate: quorate stops\nhere now",
+  )
   expect(wrapTerminalText("ok  disk  a file was written and removed", 22)).toBe(
     "ok  disk  a file was\n          written and\n          removed",
   )

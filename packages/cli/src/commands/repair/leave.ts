@@ -56,7 +56,7 @@ async function leaveOrAsk(session: Session, context: Context, force: boolean): P
       const hint = `try again later, or add --force. ${warning}`
       throw withErrorMessage(error, `${error.message}; nothing was changed`, hint)
     }
-    const text = `This device can't leave now: ${error.message}.\n${warning}`
+    const text = `This device can't leave now: ${error.message}.\nIf it leaves anyway:\n${warning}`
     if (force) context.output.note(text)
     else if (!(await confirmed(`${text}\nLeave anyway?`, context.signal)))
       throw refusedError("DECLINED", "nothing was changed")
