@@ -186,14 +186,18 @@ describe("the model rejects runs of code with a seeded bug", () => {
     return null
   }
 
-  test("the model finds a seeded bug: an attempt is reported as unspent without being fenced off", async () => {
-    vi.spyOn(RefreshSender.prototype, "checkJournal").mockImplementation(({ number, holder }) => {
-      const report = { type: "unspent", cause: "found_unsent" } as const
-      return Promise.resolve({ type: "report", lock: number, holder, report })
-    })
+  test(
+    "the model finds a seeded bug: an attempt is reported as unspent without being fenced off",
+    { tags: "full" },
+    async () => {
+      vi.spyOn(RefreshSender.prototype, "checkJournal").mockImplementation(({ number, holder }) => {
+        const report = { type: "unspent", cause: "found_unsent" } as const
+        return Promise.resolve({ type: "report", lock: number, holder, report })
+      })
 
-    expect(await hunt(200)).toMatch(/unspent, delayed/)
-  })
+      expect(await hunt(200)).toMatch(/unspent, delayed/)
+    },
+  )
 
   test(
     "the model finds a seeded bug: a refresh lock that is found after a restart is used as if it were new",

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // Tests what only the packed package does: it has a compile cache, bundled dependencies, and few
 // files (see `scripts/bundle.ts`).

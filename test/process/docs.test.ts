@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 /**
  * Runs the examples of the manual. Those for a shell run in a shell (`docs.sh`), with this test's

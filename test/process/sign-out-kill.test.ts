@@ -67,38 +67,53 @@ async function signOutUntilKilled(kind: Case, step: number) {
   return { as, desk, hasResolved, profile }
 }
 
-test.for<Case>(["with a quorum", "without a quorum", "beside a running worker"])(
-  "a killed sign-out %s leaves a member that works, or a profile without tokens",
-  { skip: process.platform === "win32", timeout: 600_000 },
-  async (kind) => {
-    const outcomes = new Set<string>()
-    for (let step = 1; !outcomes.has("resolved"); step += 1) {
-      expect(step).toBeLessThan(STEPS_MAX)
-      const { as, desk, hasResolved, profile } = await signOutUntilKilled(kind, step)
-      const isConfirmed = isAbandoned(sqliteView(profileDirectory(profile).stateDb))
-      const hasTokens = async (): Promise<boolean> => (await readableTokens(profile, [])).length > 0
-      expect(hasResolved && (await hasTokens())).toBe(false)
-      expect(isConfirmed && (await readStoredLogin(profile)).token !== null).toBe(false)
-      as.knobs.delayAfterCommitMs = 0
-      const other =
-        kind === "with a quorum" ? desk.session : await open({ profile: desk.profile, cluster })
+async function outcomesOfKills(kind: Case) {
+  const outcomes = new Set<string>()
+  for (let step = 1; !outcomes.has("resolved"); step += 1) {
+    expect(step).toBeLessThan(STEPS_MAX)
+    const { as, desk, hasResolved, profile } = await signOutUntilKilled(kind, step)
+    const isConfirmed = isAbandoned(sqliteView(profileDirectory(profile).stateDb))
+    const hasTokens = async (): Promise<boolean> => (await readableTokens(profile, [])).length > 0
+    expect(hasResolved && (await hasTokens())).toBe(false)
+    expect(isConfirmed && (await readStoredLogin(profile)).token !== null).toBe(false)
+    as.knobs.delayAfterCommitMs = 0
+    const other =
+      kind === "with a quorum" ? desk.session : await open({ profile: desk.profile, cluster })
 
-      const session = await open({ profile, cluster })
-      const hasStayed = await session.getToken({ mode: "force" }).then(Boolean, () => false)
+    const session = await open({ profile, cluster })
+    const hasStayed = await session.getToken({ mode: "force" }).then(Boolean, () => false)
 
-      expect(kind === "with a quorum" || hasStayed === !isConfirmed).toBe(true)
-      if (!hasStayed) {
-        await until(async () => session.status().hasLeft === true && !(await hasTokens()))
-        // The worker may still be saving its response.
-        await vi.waitFor(() => login(as, session), 30_000)
-      }
-      // The confirmed sign-out has taken the only valid pair along.
-      if (hasStayed || kind !== "beside a running worker") await other.getToken({ mode: "force" })
-      expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
-      await Promise.all([session.close(), other.close()])
-      outcomes.add(hasResolved ? "resolved" : hasStayed ? "stayed" : "finished")
+    expect(kind === "with a quorum" || hasStayed === !isConfirmed).toBe(true)
+    if (!hasStayed) {
+      await until(async () => session.status().hasLeft === true && !(await hasTokens()))
+      // The worker may still be saving its response.
+      await vi.waitFor(() => login(as, session), 30_000)
     }
-    expect([...outcomes].toSorted()).toEqual(["finished", "resolved", "stayed"])
+    // The confirmed sign-out has taken the only valid pair along.
+    if (hasStayed || kind !== "beside a running worker") await other.getToken({ mode: "force" })
+    expect(as.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
+    await Promise.all([session.close(), other.close()])
+    outcomes.add(hasResolved ? "resolved" : hasStayed ? "stayed" : "finished")
+  }
+  return [...outcomes].toSorted()
+}
+
+const OUTCOMES = ["finished", "resolved", "stayed"]
+const LOOP = { skip: process.platform === "win32", timeout: 600_000 }
+
+test(
+  "a killed sign-out without a quorum leaves a member that works, or a profile without tokens",
+  LOOP,
+  async () => {
+    expect(await outcomesOfKills("without a quorum")).toEqual(OUTCOMES)
+  },
+)
+
+test.for<Case>(["with a quorum", "beside a running worker"])(
+  "a killed sign-out %s leaves a member that works, or a profile without tokens",
+  { ...LOOP, tags: "full" },
+  async (kind) => {
+    expect(await outcomesOfKills(kind)).toEqual(OUTCOMES)
   },
 )
 

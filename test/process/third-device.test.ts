@@ -39,7 +39,7 @@ async function threeDevices(one: Lab): Promise<readonly Device[]> {
 
 // `npm test` runs the first case as its smoke test of a real cluster.
 for (const [victim, name] of ["first", "second", "third"].entries()) {
-  const tags = victim === 0 ? [] : ["long"]
+  const tags = victim === 0 ? [] : ["full"]
   test(`two of three devices can refresh after \`kill -9\` of the ${name}`, { tags }, async () => {
     const one = await lab()
     const devices = await threeDevices(one)

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -53,7 +53,7 @@ test.runIf(IS_LINUX)(
   },
 )
 
-test.runIf(IS_LINUX)("the trial names the objects that it leaves", { tags: "full" }, async () => {
+test.runIf(IS_LINUX)("the trial names the objects that it leaves", async () => {
   const bucket = await startBucket()
   const keys = { AWS_ACCESS_KEY_ID: bucket.keyId, AWS_SECRET_ACCESS_KEY: "secret" }
 

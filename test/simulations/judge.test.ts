@@ -169,7 +169,7 @@ const BUGS: readonly (readonly [rule: number, what: string, bug: Bug])[] = [
 ]
 const SEEDS = Array.from({ length: 600 }, (_, seed) => seed).filter(hasDefaults)
 
-test.for(BUGS)("rule %i finds a seeded bug: %s", { tags: "long" }, async ([rule, , bug]) => {
+test.for(BUGS)("rule %i finds a seeded bug: %s", { tags: "full" }, async ([rule, , bug]) => {
   const faulty: typeof TODAY = {
     ...TODAY,
     coordinator: (options) => TODAY.coordinator({ ...options, ...bug(options) }),

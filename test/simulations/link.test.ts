@@ -37,7 +37,7 @@ test.for(ALL_TROUBLES)(
 
 test.for(ALL_TROUBLES)(
   "they are linked in the end, whenever this happens: %s",
-  { tags: ["long"] },
+  { tags: "full" },
   async (trouble) => {
     const { steps } = await link(seededRandom(1), PLAIN)
     const failures: string[] = []

@@ -1,4 +1,4 @@
-// The generated days of the gate. `npm run test:full` tries three steps.
+// The generated days of two steps. `npm run test:full` also tries three.
 
 import { expect, test } from "vitest"
 
@@ -7,7 +7,7 @@ import { DayInProgress, liveDay } from "../../cluster/simulate/days/live-day.ts"
 import { searchesOf } from "../../cluster/simulate/days/short-days.ts"
 import { reportShortDays } from "../../cluster/simulate/short-days-report.ts"
 
-test("every short day keeps the judge's rules", { tags: "long", timeout: 900_000 }, async () => {
+test("every short day keeps the judge's rules", { tags: "full", timeout: 900_000 }, async () => {
   const lines: string[] = []
 
   await reportShortDays({ searches: searchesOf(2), workers: 1, print: (line) => lines.push(line) })

@@ -117,15 +117,19 @@ test("a run lists every exception, also one that it has not used", () => {
   expect(lines).toContainEqual(expect.stringMatching(/^ +0 {2}lost response /))
 })
 
-test("the simulator always tells the same story for a seed, in whatever order the seeds run", async () => {
-  const seeds = Array.from({ length: 4 }, (_, at) => 20 + at)
-  const hashes = new Map<number, string>()
-  for (const seed of seeds) hashes.set(seed, (await runSeed(seed)).hash)
+test(
+  "the simulator always tells the same story for a seed, in whatever order the seeds run",
+  { tags: "full" },
+  async () => {
+    const seeds = Array.from({ length: 4 }, (_, at) => 20 + at)
+    const hashes = new Map<number, string>()
+    for (const seed of seeds) hashes.set(seed, (await runSeed(seed)).hash)
 
-  for (const seed of seeds.toReversed()) expect((await runSeed(seed)).hash).toBe(hashes.get(seed))
+    for (const seed of seeds.toReversed()) expect((await runSeed(seed)).hash).toBe(hashes.get(seed))
 
-  expect(new Set(hashes.values()).size).toBe(seeds.length)
-})
+    expect(new Set(hashes.values()).size).toBe(seeds.length)
+  },
+)
 
 test(
   "a failing seed is shrunk to a few steps, which replay its violation",

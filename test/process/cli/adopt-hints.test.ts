@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // Follows what `adopt`, `status` and `doctor` say about a program, from an empty home to a working
 // program, and again after its grant has ended or it has logged out.

@@ -1,3 +1,5 @@
+// @module-tag full
+
 // `quorate adopt` and `quorate release` with the settings of rclone: whose login is in the file
 // afterwards, and when the commands leave the file alone.
 
@@ -136,63 +138,55 @@ test("`release` gives the login back to rclone if no other program uses it, and 
   expect([again.code, again.stderr]).toEqual([2, expect.stringContaining("does not use quorate")])
 })
 
-test(
-  "if others use the login, `release` leaves rclone with quorate until it has a new login",
-  { tags: "long" },
-  async () => {
-    const { at, one, session, settings } = await adoptingLab()
-    const [first, second] = [await settings("a"), await settings("b")]
-    for (const { file } of [first, second]) await one.run("adopt", file, "--yes", ...at)
-    const adopted = read(first.file)
+test("if others use the login, `release` leaves rclone with quorate until it has a new login", async () => {
+  const { at, one, session, settings } = await adoptingLab()
+  const [first, second] = [await settings("a"), await settings("b")]
+  for (const { file } of [first, second]) await one.run("adopt", file, "--yes", ...at)
+  const adopted = read(first.file)
 
-    const given = one.start("release", first.file, "--yes")
-    await given.printsNote(/rclone config reconnect "files,token_url='(\S+)':"/)
-    expect(await refreshLikeRclone(first.file)).toBe(200)
-    given.process.kill("SIGINT")
-    expect(await given.ended).toMatchObject({ code: 130 })
-    expect(read(first.file)).toBe(adopted)
-    expect(await refreshLikeRclone(first.file)).toBe(200)
+  const given = one.start("release", first.file, "--yes")
+  await given.printsNote(/rclone config reconnect "files,token_url='(\S+)':"/)
+  expect(await refreshLikeRclone(first.file)).toBe(200)
+  given.process.kill("SIGINT")
+  expect(await given.ended).toMatchObject({ code: 130 })
+  expect(read(first.file)).toBe(adopted)
+  expect(await refreshLikeRclone(first.file)).toBe(200)
 
-    const done = one.start("release", first.file, "--yes")
-    await done.printsNote(/(rclone config reconnect "files,)/)
-    const { refresh_token: next } = await one.server.mint()
-    writeFileSync(first.file, read(first.file).replace(/quorate-refresh-[\w-]+/, next))
-    expect(await done.ended).toMatchObject({ code: 0 })
+  const done = one.start("release", first.file, "--yes")
+  await done.printsNote(/(rclone config reconnect "files,)/)
+  const { refresh_token: next } = await one.server.mint()
+  writeFileSync(first.file, read(first.file).replace(/quorate-refresh-[\w-]+/, next))
+  expect(await done.ended).toMatchObject({ code: 0 })
 
-    expect([await refreshLikeRclone(first.file), await refreshLikeRclone(second.file)]).toEqual([
-      200, 200,
-    ])
-    expect(session.status()).toMatchObject({ epoch: 1 })
-    expect(readdirSync(join(one.profile, "gateway")).filter((name) => name.includes("a."))).toEqual(
-      [],
-    )
-    expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
-  },
-)
+  expect([await refreshLikeRclone(first.file), await refreshLikeRclone(second.file)]).toEqual([
+    200, 200,
+  ])
+  expect(session.status()).toMatchObject({ epoch: 1 })
+  expect(readdirSync(join(one.profile, "gateway")).filter((name) => name.includes("a."))).toEqual(
+    [],
+  )
+  expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
+})
 
-test(
-  "a yes to `release` doesn't count if another program was adopted before it, and the user is asked again",
-  { tags: "long" },
-  async () => {
-    const { at, one, settings } = await adoptingLab()
-    const [first, second] = [await settings("a"), await settings("b")]
-    await one.run("adopt", first.file, "--yes", ...at)
-    const adoptFirst = async (): Promise<"y"> => {
-      await one.start("adopt", second.file, "--yes", ...at).ended
-      return "y"
-    }
+test("a yes to `release` doesn't count if another program was adopted before it, and the user is asked again", async () => {
+  const { at, one, settings } = await adoptingLab()
+  const [first, second] = [await settings("a"), await settings("b")]
+  await one.run("adopt", first.file, "--yes", ...at)
+  const adoptFirst = async (): Promise<"y"> => {
+    await one.start("adopt", second.file, "--yes", ...at).ended
+    return "y"
+  }
 
-    const ran = await one.startHere([adoptFirst, () => "n"], "release", first.file).ended
+  const ran = await one.startHere([adoptFirst, () => "n"], "release", first.file).ended
 
-    expect(ran).toMatchObject({
-      code: 6,
-      stderr: expect.stringMatching(/has changed since[^]*needs a login of its own/),
-    })
-    expect([await refreshLikeRclone(first.file), await refreshLikeRclone(second.file)]).toEqual([
-      200, 200,
-    ])
-  },
-)
+  expect(ran).toMatchObject({
+    code: 6,
+    stderr: expect.stringMatching(/has changed since[^]*needs a login of its own/),
+  })
+  expect([await refreshLikeRclone(first.file), await refreshLikeRclone(second.file)]).toEqual([
+    200, 200,
+  ])
+})
 
 test("an `adopt` that is given up leaves the placeholder of another one alone", async () => {
   const { at, one, settings } = await adoptingLab()
@@ -207,7 +201,7 @@ test("an `adopt` that is given up leaves the placeholder of another one alone", 
   expect([ran.code, await refreshLikeRclone(file)]).toEqual([0, 200])
 })
 
-test("two `adopt` of one file at the same time both work", { tags: "long" }, async () => {
+test("two `adopt` of one file at the same time both work", async () => {
   const { at, one, settings } = await adoptingLab()
   const { file } = await settings("rclone.conf")
 
@@ -270,30 +264,26 @@ test("the login of an unknown program moves between the places that the options 
   expect([read(file), one.server.isAlive(refresh)]).toEqual([textOf(refresh), true])
 })
 
-test(
-  "a second remote that shared a login which quorate keeps doesn't go on naming the gateway",
-  { tags: "long" },
-  async () => {
-    const { at, one, settings } = await adoptingLab()
-    const [{ file }, other] = [await settings("a"), await settings("b")]
-    writeFileSync(file, read(file) + read(file).replace("[files]", "[backup]"))
-    for (const each of [file, other.file]) await one.run("adopt", each, "--yes", ...at)
+test("a second remote that shared a login which quorate keeps doesn't go on naming the gateway", async () => {
+  const { at, one, settings } = await adoptingLab()
+  const [{ file }, other] = [await settings("a"), await settings("b")]
+  writeFileSync(file, read(file) + read(file).replace("[files]", "[backup]"))
+  for (const each of [file, other.file]) await one.run("adopt", each, "--yes", ...at)
 
-    const releasing = one.startHere("", "release", file, "--yes")
-    await releasing.printsNote(/(now log in with the program)/)
-    writeFileSync(file, read(file).replace(/quorate-refresh-[\w-]+/, "its-own"))
+  const releasing = one.startHere("", "release", file, "--yes")
+  await releasing.printsNote(/(now log in with the program)/)
+  writeFileSync(file, read(file).replace(/quorate-refresh-[\w-]+/, "its-own"))
 
-    const { code, stderr } = await releasing.ended
-    expect([code, stderr]).toEqual([0, expect.stringContaining("reconnect backup: --config")])
-    expect(read(file)).not.toContain(at[1])
-    expect(read(file)).not.toContain("quorate-refresh-")
-  },
-)
+  const { code, stderr } = await releasing.ended
+  expect([code, stderr]).toEqual([0, expect.stringContaining("reconnect backup: --config")])
+  expect(read(file)).not.toContain(at[1])
+  expect(read(file)).not.toContain("quorate-refresh-")
+})
 
 test.each([
   ["quotes a token with a #, and says so", "rt-0", "'rt#2'"],
   ["leaves it bare if the program's own was like that", "rt#0", "rt#2"],
-])("in a dotenv file, `release` %s", { tags: "long" }, async (_, own, written) => {
+])("in a dotenv file, `release` %s", async (_, own, written) => {
   let number = 0
   const as = await mockedServer(() => [200, { ...TOKENS, refresh_token: `rt#${(number += 1)}` }])
   const one = await lab()

@@ -1,3 +1,5 @@
+// @module-tag full
+
 // A company's own certificate authority is in the system's store, which Node does not read by
 // default.
 
@@ -13,94 +15,85 @@ import { BEHIND_PROXY, selfSigned } from "../../../packages/gateway/test/certifi
 import { isPosix } from "../../helpers/portable.ts"
 import { lab } from "./quorate.ts"
 
-test(
-  "a login can be refreshed at a server whose certificate authority only the system knows",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    const certificate = selfSigned()
-    let posts = 0
-    const server = createServer(certificate, (request, response) => {
-      const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
-      const isToken = request.url === "/token"
-      if (isToken) posts += 1
-      const tokens = {
-        access_token: "at-1",
-        refresh_token: "rt-1",
-        token_type: "Bearer",
-        expires_in: 3_600,
-      }
-      const metadata = {
-        issuer,
-        token_endpoint: `${issuer}/token`,
-        response_types_supported: ["code"],
-      }
-      request.resume().on("end", () => {
-        response.writeHead(200, { "content-type": "application/json" })
-        response.end(JSON.stringify(isToken ? tokens : metadata))
-      })
-    })
-    await new Promise<void>((ready) => server.listen(0, "127.0.0.1", ready))
-    onTestFinished(() => void server.close())
+test("a login can be refreshed at a server whose certificate authority only the system knows", async () => {
+  const one = await lab()
+  const certificate = selfSigned()
+  let posts = 0
+  const server = createServer(certificate, (request, response) => {
     const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
-    one.hasOwnProcesses = true
-    // OpenSSL looks for the system's authorities in this file.
-    one.environment = { SSL_CERT_FILE: one.file("authority.pem", certificate.cert) }
-    await one.run("init", "--issuer", issuer, "--client-id", "app")
-    const given = {
-      access_token: "at-0",
-      refresh_token: "rt-0",
+    const isToken = request.url === "/token"
+    if (isToken) posts += 1
+    const tokens = {
+      access_token: "at-1",
+      refresh_token: "rt-1",
       token_type: "Bearer",
-      expires_in: 0,
+      expires_in: 3_600,
     }
-    await one.runWithInput(JSON.stringify(given), "login", "--import", "-")
-
-    expect(await one.run("token")).toEqual({ code: 0, stderr: "", stdout: "at-1\n" })
-    expect(posts).toBe(1)
-  },
-)
-
-test(
-  "the gateway reaches an API through the company's proxy, and trusts the system's certificate authorities",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    await one.loggedIn()
-    const certificate = selfSigned()
-    const api = createServer(certificate, ({ headers }, response) =>
-      response.end(headers.authorization),
-    )
-    const port = await listening(api)
-    const asked: unknown[] = []
-    const proxy = createPlainServer().on("connect", ({ url }, socket) => {
-      asked.push(url)
-      const way = connect(port, "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"))
-      way.pipe(socket).pipe(way)
-      for (const end of [way, socket]) end.on("error", () => {})
+    const metadata = {
+      issuer,
+      token_endpoint: `${issuer}/token`,
+      response_types_supported: ["code"],
+    }
+    request.resume().on("end", () => {
+      response.writeHead(200, { "content-type": "application/json" })
+      response.end(JSON.stringify(isToken ? tokens : metadata))
     })
-    one.hasOwnProcesses = true
-    one.environment = {
-      SSL_CERT_FILE: one.file("authority.pem", certificate.cert),
-      HTTPS_PROXY: `http://127.0.0.1:${await listening(proxy)}`,
-      NO_PROXY: "",
-    }
-    const upstream = ["--upstream", `https://${BEHIND_PROXY}:${port}`]
-    const gateway = one.start("gateway", "--listen", "127.0.0.1:0", ...upstream)
-    const [, url = ""] = await gateway.prints(/listening at (http:\S+)/)
-    const { stdout: secret } = await one.run("gateway", "secret")
+  })
+  await new Promise<void>((ready) => server.listen(0, "127.0.0.1", ready))
+  onTestFinished(() => void server.close())
+  const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+  one.hasOwnProcesses = true
+  // OpenSSL looks for the system's authorities in this file.
+  one.environment = { SSL_CERT_FILE: one.file("authority.pem", certificate.cert) }
+  await one.run("init", "--issuer", issuer, "--client-id", "app")
+  const given = {
+    access_token: "at-0",
+    refresh_token: "rt-0",
+    token_type: "Bearer",
+    expires_in: 0,
+  }
+  await one.runWithInput(JSON.stringify(given), "login", "--import", "-")
 
-    const headers = { authorization: `Bearer ${secret.trim()}` }
-    const answer = await fetch(`${url}/items`, { headers })
+  expect(await one.run("token")).toEqual({ code: 0, stderr: "", stdout: "at-1\n" })
+  expect(posts).toBe(1)
+})
 
-    expect(await answer.text()).toBe(`Bearer ${(await one.run("token")).stdout.trim()}`)
-    // The first attempt was made before the authority was known.
-    expect(asked).toEqual([`${BEHIND_PROXY}:${port}`, `${BEHIND_PROXY}:${port}`])
-  },
-)
+test("the gateway reaches an API through the company's proxy, and trusts the system's certificate authorities", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  const certificate = selfSigned()
+  const api = createServer(certificate, ({ headers }, response) =>
+    response.end(headers.authorization),
+  )
+  const port = await listening(api)
+  const asked: unknown[] = []
+  const proxy = createPlainServer().on("connect", ({ url }, socket) => {
+    asked.push(url)
+    const way = connect(port, "127.0.0.1", () => socket.write("HTTP/1.1 200 OK\r\n\r\n"))
+    way.pipe(socket).pipe(way)
+    for (const end of [way, socket]) end.on("error", () => {})
+  })
+  one.hasOwnProcesses = true
+  one.environment = {
+    SSL_CERT_FILE: one.file("authority.pem", certificate.cert),
+    HTTPS_PROXY: `http://127.0.0.1:${await listening(proxy)}`,
+    NO_PROXY: "",
+  }
+  const upstream = ["--upstream", `https://${BEHIND_PROXY}:${port}`]
+  const gateway = one.start("gateway", "--listen", "127.0.0.1:0", ...upstream)
+  const [, url = ""] = await gateway.prints(/listening at (http:\S+)/)
+  const { stdout: secret } = await one.run("gateway", "secret")
+
+  const headers = { authorization: `Bearer ${secret.trim()}` }
+  const answer = await fetch(`${url}/items`, { headers })
+
+  expect(await answer.text()).toBe(`Bearer ${(await one.run("token")).stdout.trim()}`)
+  // The first attempt was made before the authority was known.
+  expect(asked).toEqual([`${BEHIND_PROXY}:${port}`, `${BEHIND_PROXY}:${port}`])
+})
 
 test.runIf(isPosix)(
   "a gateway without a terminal goes on at SIGHUP, and trusts an authority that was renewed in its file",
-  { tags: "long" },
   async () => {
     const one = await lab()
     await one.loggedIn()
@@ -130,7 +123,6 @@ test.runIf(isPosix)(
 
 test.each(["proxy", "authority"])(
   "a running process whose %s is outdated refreshes with the settings of its caller",
-  { tags: "long" },
   async (outdated) => {
     const one = await lab()
     const certificate = selfSigned()

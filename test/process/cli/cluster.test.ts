@@ -1,3 +1,5 @@
+// @module-tag full
+
 import { once } from "node:events"
 import { connect } from "node:net"
 
@@ -180,79 +182,65 @@ test("after `logout` without a host, no token is left", async () => {
   expect(await one.run("token")).toMatchObject({ code: 3, stdout: "" })
 })
 
-test(
-  "`logout` without a quorum takes effect here at once, and on the other devices when they run again",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    const { desk, phone } = await deskAndPhone(one)
-    // Only the desk can decide, so it is stopped last.
-    for (const { host } of [phone, desk]) {
-      host.process.kill("SIGTERM")
-      await host.ended
-    }
+test("`logout` without a quorum takes effect here at once, and on the other devices when they run again", async () => {
+  const one = await lab()
+  const { desk, phone } = await deskAndPhone(one)
+  // Only the desk can decide, so it is stopped last.
+  for (const { host } of [phone, desk]) {
+    host.process.kill("SIGTERM")
+    await host.ended
+  }
 
-    const logout = await one.run("logout", ...phone.at)
-    const cached = await one.run("token", "--cached-only", ...phone.at)
+  const logout = await one.run("logout", ...phone.at)
+  const cached = await one.run("token", "--cached-only", ...phone.at)
 
-    expect(logout).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/^Logged out on this device\. /),
-    })
-    expect(cached).toMatchObject({ code: 4, stdout: "" })
-    expect(await one.run("token", "--cached-only", ...desk.at)).toMatchObject({ code: 0 })
+  expect(logout).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^Logged out on this device\. /),
+  })
+  expect(cached).toMatchObject({ code: 4, stdout: "" })
+  expect(await one.run("token", "--cached-only", ...desk.at)).toMatchObject({ code: 0 })
 
-    for (const { at } of [desk, phone]) one.start("run", ...at)
-    await expect
-      .poll(async () => (await one.run("token", "--cached-only", ...desk.at)).code)
-      .toBe(4)
-  },
-)
+  for (const { at } of [desk, phone]) one.start("run", ...at)
+  await expect.poll(async () => (await one.run("token", "--cached-only", ...desk.at)).code).toBe(4)
+})
 
-test(
-  "once `status` says that the other device carries on, this one may close, and the other refreshes",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    const { desk, phone } = await deskAndPhone(one)
-    const first = async (): Promise<string> => (await one.run("status", ...desk.at)).stdout
+test("once `status` says that the other device carries on, this one may close, and the other refreshes", async () => {
+  const one = await lab()
+  const { desk, phone } = await deskAndPhone(one)
+  const first = async (): Promise<string> => (await one.run("status", ...desk.at)).stdout
 
-    await expect.poll(first).toMatch(/now, phone (?:takes|can take) over\./)
-    desk.host.process.kill("SIGTERM")
-    await desk.host.ended
+  await expect.poll(first).toMatch(/now, phone (?:takes|can take) over\./)
+  desk.host.process.kill("SIGTERM")
+  await desk.host.ended
 
-    expect(await one.run("token", "--force", ...phone.at)).toMatchObject({ code: 0 })
-    expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
-  },
-)
+  expect(await one.run("token", "--force", ...phone.at)).toMatchObject({ code: 0 })
+  expect(one.server.counters()).toMatchObject({ refreshes: 1, tokensSentTwice: 0 })
+})
 
-test(
-  "a port that another program uses stops no command, and `run` listens there once it is free",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    const { desk, phone } = await deskAndPhone(one, "voter")
-    desk.host.process.kill("SIGTERM")
-    await desk.host.ended
-    const thief = createServer().listen(desk.port, "127.0.0.1")
-    await once(thief, "listening")
-    onTestFinished(() => void thief.close())
+test("a port that another program uses stops no command, and `run` listens there once it is free", async () => {
+  const one = await lab()
+  const { desk, phone } = await deskAndPhone(one, "voter")
+  desk.host.process.kill("SIGTERM")
+  await desk.host.ended
+  const thief = createServer().listen(desk.port, "127.0.0.1")
+  await once(thief, "listening")
+  onTestFinished(() => void thief.close())
 
-    const status = await one.run("status", ...desk.at)
-    const forced = await one.run("token", "--force", ...desk.at)
-    const run = one.start("run", ...desk.at)
+  const status = await one.run("status", ...desk.at)
+  const forced = await one.run("token", "--force", ...desk.at)
+  const run = one.start("run", ...desk.at)
 
-    expect(status.code).toBe(0)
-    expect(forced.code).toBe(0)
-    await run.printsNote(/cannot listen on .* keeps trying/)
-    // The phone has the new token a moment later.
-    const tokenOfPhone = async (): Promise<string> => (await one.run("token", ...phone.at)).stdout
-    await expect.poll(tokenOfPhone).toBe(forced.stdout)
+  expect(status.code).toBe(0)
+  expect(forced.code).toBe(0)
+  await run.printsNote(/cannot listen on .* keeps trying/)
+  // The phone has the new token a moment later.
+  const tokenOfPhone = async (): Promise<string> => (await one.run("token", ...phone.at)).stdout
+  await expect.poll(tokenOfPhone).toBe(forced.stdout)
 
-    thief.close()
-    await vi.waitFor(async () => {
-      const socket = connect(desk.port, "127.0.0.1")
-      await once(socket, "connect").finally(() => socket.destroy())
-    })
-  },
-)
+  thief.close()
+  await vi.waitFor(async () => {
+    const socket = connect(desk.port, "127.0.0.1")
+    await once(socket, "connect").finally(() => socket.destroy())
+  })
+})

@@ -1,3 +1,5 @@
+// @module-tag full
+
 // `quorate invite` beside a background process, with a real git. A ticket may not name a path.
 
 import { execFileSync } from "node:child_process"
@@ -26,7 +28,7 @@ async function runningDesk(): Promise<{ readonly one: Lab; readonly repository: 
   return { one, repository }
 }
 
-test("a third computer gets a vote only with --vote", { tags: "long" }, async () => {
+test("a third computer gets a vote only with --vote", async () => {
   const { one } = await runningDesk()
   const link = async (name: string, ...flags: readonly string[]): Promise<string> => {
     const { stderr, stdout } = await one.run("invite", ...flags)
@@ -46,7 +48,7 @@ test("a third computer gets a vote only with --vote", { tags: "long" }, async ()
   expect(members.find(({ name }) => name === "container")?.role).toBe("learner")
 })
 
-test("--vote holds for the ticket beside a code", { tags: "full" }, async () => {
+test("--vote holds for the ticket beside a code", async () => {
   const { one } = await runningDesk()
   const link = async (name: string, ticket: string): Promise<void> => {
     const at = ["--profile", join(one.directory, name), "--name", name, "--key", "file"]
@@ -61,7 +63,7 @@ test("--vote holds for the ticket beside a code", { tags: "full" }, async () => 
   expect(members.find(({ name }) => name === "studio")?.role).toBe("voter")
 })
 
-test("`invite` and `status` say if the ticket's storage fails", { tags: "long" }, async () => {
+test("`invite` and `status` say if the ticket's storage fails", async () => {
   const { one, repository } = await runningDesk()
   const tickets = async (): Promise<unknown> => (await one.json("status")).value["tickets"]
   renameSync(repository, `${repository}.away`)

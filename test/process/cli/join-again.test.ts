@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // The commands of a device that had a login of its own, or was reinstalled.
 

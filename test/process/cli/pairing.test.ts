@@ -1,3 +1,5 @@
+// @module-tag full
+
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { setImmediate as nextTick } from "node:timers/promises"
@@ -12,147 +14,123 @@ const profileOf = (one: Lab, name: string): readonly [string, string] => [
 ]
 const codeOf = (value: JsonObject): unknown => (value["error"] as JsonObject)["code"]
 
-test(
-  "`join` with a pairing code gets the token, and then the invitation ends",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    const { access_token } = await one.loggedIn()
-    const inviting = one.start("invite", "--code")
-    const [, spoken = ""] = await inviting.prints(/^((?:[0-9A-Z]{4}-){3}[0-9A-Z]{4})\n$/)
+test("`join` with a pairing code gets the token, and then the invitation ends", async () => {
+  const one = await lab()
+  const { access_token } = await one.loggedIn()
+  const inviting = one.start("invite", "--code")
+  const [, spoken = ""] = await inviting.prints(/^((?:[0-9A-Z]{4}-){3}[0-9A-Z]{4})\n$/)
 
-    const joined = await one.json(
-      "join",
-      spoken.toLowerCase(),
-      "--name",
-      "phone",
-      ...profileOf(one, "phone"),
-    )
-    const { code, stderr } = await inviting.ended
-    const token = await one.run("token", "--cached-only", ...profileOf(one, "phone"))
-    const members = await one.run("devices")
+  const joined = await one.json(
+    "join",
+    spoken.toLowerCase(),
+    "--name",
+    "phone",
+    ...profileOf(one, "phone"),
+  )
+  const { code, stderr } = await inviting.ended
+  const token = await one.run("token", "--cached-only", ...profileOf(one, "phone"))
+  const members = await one.run("devices")
 
-    const { fingerprint } = joined.value
-    expect(joined).toMatchObject({ code: 0, value: { joined: true, generation: 1 } })
-    expect(token.stdout.trim()).toBe(access_token)
-    expect(code).toBe(0)
-    expect(stderr).toContain(`"phone" (${process.platform}, ${String(fingerprint)}) joined`)
-    expect(members.stdout).toMatch(new RegExp(`^phone .*${String(fingerprint)}$`, "m"))
-  },
-)
+  const { fingerprint } = joined.value
+  expect(joined).toMatchObject({ code: 0, value: { joined: true, generation: 1 } })
+  expect(token.stdout.trim()).toBe(access_token)
+  expect(code).toBe(0)
+  expect(stderr).toContain(`"phone" (${process.platform}, ${String(fingerprint)}) joined`)
+  expect(members.stdout).toMatch(new RegExp(`^phone .*${String(fingerprint)}$`, "m"))
+})
 
-test(
-  "a device that is invited as a witness says so, and has no token",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    await one.loggedIn()
-    const inviting = one.start("invite", "--witness")
-    const [, ticket = ""] = await inviting.prints(/^(QUORATE1[A-Z2-7]+)\n$/)
+test("a device that is invited as a witness says so, and has no token", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  const inviting = one.start("invite", "--witness")
+  const [, ticket = ""] = await inviting.prints(/^(QUORATE1[A-Z2-7]+)\n$/)
 
-    const joined = await one.run("join", ticket, "--name", "server", ...profileOf(one, "server"))
-    await inviting.ended
-    const token = await one.json("token", "--cached-only", ...profileOf(one, "server"))
-    const { value } = await one.json("devices")
+  const joined = await one.run("join", ticket, "--name", "server", ...profileOf(one, "server"))
+  await inviting.ended
+  const token = await one.json("token", "--cached-only", ...profileOf(one, "server"))
+  const { value } = await one.json("devices")
 
-    expect(joined).toMatchObject({ code: 0, stdout: expect.stringContaining("It is a witness") })
-    expect(token.code).not.toBe(0)
-    expect(value["members"]).toMatchObject([
-      { self: true },
-      { name: "server", capability: "witness" },
-    ])
-  },
-)
+  expect(joined).toMatchObject({ code: 0, stdout: expect.stringContaining("It is a witness") })
+  expect(token.code).not.toBe(0)
+  expect(value["members"]).toMatchObject([
+    { self: true },
+    { name: "server", capability: "witness" },
+  ])
+})
 
-test(
-  "a device that invites another one before the first login keeps its vote, and can log in",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    await one.setUp()
-    const phone = profileOf(one, "phone")
-    const inviting = one.start("invite")
-    const [, ticket = ""] = await inviting.prints(/^(QUORATE1[A-Z2-7]+)\n$/)
+test("a device that invites another one before the first login keeps its vote, and can log in", async () => {
+  const one = await lab()
+  await one.setUp()
+  const phone = profileOf(one, "phone")
+  const inviting = one.start("invite")
+  const [, ticket = ""] = await inviting.prints(/^(QUORATE1[A-Z2-7]+)\n$/)
 
-    const joined = await one.run("join", ticket, "--name", "phone", ...phone)
-    await inviting.ended
-    const file = one.file("response.json", JSON.stringify(await one.server.mint()))
-    const login = await one.run("login", "--import", file)
-    const { value } = await one.json("devices")
+  const joined = await one.run("join", ticket, "--name", "phone", ...phone)
+  await inviting.ended
+  const file = one.file("response.json", JSON.stringify(await one.server.mint()))
+  const login = await one.run("login", "--import", file)
+  const { value } = await one.json("devices")
 
-    expect([joined.code, login]).toMatchObject([0, { code: 0 }])
-    expect(joined.stderr).toMatch(/devices (?:can )?reach this one/)
-    expect(value["members"]).toMatchObject([{ role: "voter" }, { name: "phone", role: "learner" }])
-  },
-)
+  expect([joined.code, login]).toMatchObject([0, { code: 0 }])
+  expect(joined.stderr).toMatch(/devices (?:can )?reach this one/)
+  expect(value["members"]).toMatchObject([{ role: "voter" }, { name: "phone", role: "learner" }])
+})
 
-test(
-  "`run` ends at once at a signal, even after it has admitted a device",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    await one.loggedIn()
-    const host = one.start("run")
-    await host.prints(/started/)
-    const { value } = await one.json("invite")
-    const phone = [...profileOf(one, "phone"), "--name", "phone"]
-    expect(await one.run("join", String(value["ticket"]), ...phone)).toMatchObject({ code: 0 })
+test("`run` ends at once at a signal, even after it has admitted a device", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  const host = one.start("run")
+  await host.prints(/started/)
+  const { value } = await one.json("invite")
+  const phone = [...profileOf(one, "phone"), "--name", "phone"]
+  expect(await one.run("join", String(value["ticket"]), ...phone)).toMatchObject({ code: 0 })
 
-    host.process.kill("SIGTERM")
+  host.process.kill("SIGTERM")
 
-    expect(await host.ended).toMatchObject({ code: 143 })
-  },
-)
+  expect(await host.ended).toMatchObject({ code: 143 })
+})
 
-test(
-  "a host admits only one device per ticket, and `remove --compromised` ends the login",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    await one.loggedIn()
-    await one.start("run").prints(/started/)
+test("a host admits only one device per ticket, and `remove --compromised` ends the login", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  await one.start("run").prints(/started/)
 
-    const { code, value } = await one.json("invite", "--expires", "5m")
-    const ticket = String(value["ticket"])
-    const taken = await one.json("join", ticket)
-    const phone = [...profileOf(one, "phone"), "--name", "phone"]
-    const joined = await one.runWithInput(`${ticket.toLowerCase()}\n`, "join", "-", ...phone)
-    const used = await one.json("join", ticket, ...profileOf(one, "late"))
-    const removed = await one.run("remove", "phone", "--compromised")
+  const { code, value } = await one.json("invite", "--expires", "5m")
+  const ticket = String(value["ticket"])
+  const taken = await one.json("join", ticket)
+  const phone = [...profileOf(one, "phone"), "--name", "phone"]
+  const joined = await one.runWithInput(`${ticket.toLowerCase()}\n`, "join", "-", ...phone)
+  const used = await one.json("join", ticket, ...profileOf(one, "late"))
+  const removed = await one.run("remove", "phone", "--compromised")
 
-    expect({ code, keys: Object.keys(value) }).toEqual({ code: 0, keys: ["ticket", "expires_at"] })
-    expect(Number(value["expires_at"]) - Date.now() / 1_000).toBeGreaterThan(200)
-    expect([taken.code, codeOf(taken.value)]).toEqual([2, "ALREADY_INITIALIZED"])
-    expect(joined.code).toBe(0)
-    expect([used.code, codeOf(used.value)]).toEqual([6, "BAD_TICKET"])
-    expect(removed.stdout).toMatch(
-      /^Removed "phone" .*\nThe server has revoked the login.\nThe thief may still .* at the provider/,
-    )
-    expect(removed.stdout).toMatch(
-      /only the provider can revoke it sooner.\nThen log in again: quorate login/,
-    )
-    expect((await one.run("token")).code).toBe(3)
-  },
-)
+  expect({ code, keys: Object.keys(value) }).toEqual({ code: 0, keys: ["ticket", "expires_at"] })
+  expect(Number(value["expires_at"]) - Date.now() / 1_000).toBeGreaterThan(200)
+  expect([taken.code, codeOf(taken.value)]).toEqual([2, "ALREADY_INITIALIZED"])
+  expect(joined.code).toBe(0)
+  expect([used.code, codeOf(used.value)]).toEqual([6, "BAD_TICKET"])
+  expect(removed.stdout).toMatch(
+    /^Removed "phone" .*\nThe server has revoked the login.\nThe thief may still .* at the provider/,
+  )
+  expect(removed.stdout).toMatch(
+    /only the provider can revoke it sooner.\nThen log in again: quorate login/,
+  )
+  expect((await one.run("token")).code).toBe(3)
+})
 
 // This is how `quorate invite | ssh laptop quorate join -` works. The invitation's output stays
 // open until the device has joined.
-test(
-  "`join -` reads its ticket from one line, and does not wait for the end of the input",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    await one.loggedIn()
-    const inviting = one.start("invite")
-    const joining = one.start("join", "-", ...profileOf(one, "phone"), "--name", "phone")
-    const [line] = await inviting.prints(/^QUORATE1.*\n/)
+test("`join -` reads its ticket from one line, and does not wait for the end of the input", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  const inviting = one.start("invite")
+  const joining = one.start("join", "-", ...profileOf(one, "phone"), "--name", "phone")
+  const [line] = await inviting.prints(/^QUORATE1.*\n/)
 
-    joining.process.stdin?.write(line)
+  joining.process.stdin?.write(line)
 
-    expect(await joining.ended).toMatchObject({ code: 0 })
-    expect(await inviting.ended).toMatchObject({ code: 0 })
-  },
-)
+  expect(await joining.ended).toMatchObject({ code: 0 })
+  expect(await inviting.ended).toMatchObject({ code: 0 })
+})
 
 test("`invite` ends when its ticket expires, `join` creates no profile for an invalid ticket, and --confirm needs a terminal", async () => {
   const one = await lab()
@@ -213,7 +191,7 @@ function argumentsOf(pid: number | undefined): string {
   }
 }
 
-test("`invite` says when there is no login to share", { tags: "long" }, async () => {
+test("`invite` says when there is no login to share", async () => {
   const one = await lab()
   await one.loggedIn()
   await one.run("logout")

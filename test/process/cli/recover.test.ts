@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 import { join } from "node:path"
 
@@ -45,46 +45,38 @@ test("`recover` lets a device continue alone after its cluster is lost", async (
   expect(one.server.counters()).toMatchObject({ tokensSentTwice: 0, familiesRevoked: 0 })
 })
 
-test(
-  "`recover` names the command for another attempt if its login fails",
-  { tags: "full" },
-  async () => {
-    const one = await lab()
-    const { desk, phone } = await deskAndPhone(one)
-    desk.host.process.kill("SIGKILL")
-    await desk.host.ended
-    one.environment = { DISPLAY: ":1", BROWSER: "true" }
-    const yesWithoutServer = async (): Promise<"y"> => {
-      await one.server.setOffline(true)
-      return "y"
-    }
+test("`recover` names the command for another attempt if its login fails", async () => {
+  const one = await lab()
+  const { desk, phone } = await deskAndPhone(one)
+  desk.host.process.kill("SIGKILL")
+  await desk.host.ended
+  one.environment = { DISPLAY: ":1", BROWSER: "true" }
+  const yesWithoutServer = async (): Promise<"y"> => {
+    await one.server.setOffline(true)
+    return "y"
+  }
 
-    const answers = [() => "y", () => "y", yesWithoutServer]
+  const answers = [() => "y", () => "y", yesWithoutServer]
 
-    const ran = await one.startHere(answers, "recover", ...phone.at).ended
+  const ran = await one.startHere(answers, "recover", ...phone.at).ended
 
-    expect(ran).toMatchObject({ code: 4, stdout: "This device continues alone.\n" })
-    expect(ran.stderr).toMatch(/To try again: quorate login\n[^]*cannot be reached/)
-  },
-)
+  expect(ran).toMatchObject({ code: 4, stdout: "This device continues alone.\n" })
+  expect(ran.stderr).toMatch(/To try again: quorate login\n[^]*cannot be reached/)
+})
 
-test(
-  "`recover` asks about an absent device, and removes it if the user doesn't keep it",
-  { tags: "full" },
-  async () => {
-    const one = await lab()
-    const { desk, phone } = await deskAndPhone(one)
-    desk.host.process.kill("SIGKILL")
-    await desk.host.ended
+test("`recover` asks about an absent device, and removes it if the user doesn't keep it", async () => {
+  const one = await lab()
+  const { desk, phone } = await deskAndPhone(one)
+  desk.host.process.kill("SIGKILL")
+  await desk.host.ended
 
-    const answers = [() => "y", () => "n", () => "n"]
-    const ran = await one.startHere(answers, "recover", ...phone.at).ended
+  const answers = [() => "y", () => "n", () => "n"]
+  const ran = await one.startHere(answers, "recover", ...phone.at).ended
 
-    expect(ran).toMatchObject({ code: 0, stderr: expect.stringMatching(/removed "/) })
-    const { value } = await one.json("devices", ...phone.at)
-    expect(value["members"]).toMatchObject([{ name: "phone" }])
-  },
-)
+  expect(ran).toMatchObject({ code: 0, stderr: expect.stringMatching(/removed "/) })
+  const { value } = await one.json("devices", ...phone.at)
+  expect(value["members"]).toMatchObject([{ name: "phone" }])
+})
 
 test("`token --force` asks for the new login that the user chose at a recovery", async () => {
   const one = await lab()

@@ -73,6 +73,7 @@ const UNHARMED = { tokensSentTwice: 0, familiesRevoked: 0 }
 
 test.each(["its note", "the other device"])(
   "a restored device that decided alone learns of its state from %s, sends no old refresh token, and the login continues",
+  { tags: "full" },
   async (teller) => {
     const one = await lab()
     const { desk, phone } = await deskAndPhone(one)

@@ -1,3 +1,5 @@
+// @module-tag full
+
 import { existsSync, readFileSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
 
@@ -80,7 +82,6 @@ test.runIf(process.platform === "linux")(
 
 test.runIf(process.platform === "linux")(
   "`up` runs quorate in the background if the service ends at its start, and says so",
-  { tags: "long" },
   async () => {
     const one = await machine(0, false)
     await one.loggedIn()

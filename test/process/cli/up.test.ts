@@ -1,3 +1,5 @@
+// @module-tag full
+
 import { execFileSync } from "node:child_process"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
@@ -51,7 +53,6 @@ const client = (one: Lab): readonly string[] => [
 
 test.runIf(process.platform === "linux")(
   "`up`, `invite` and `up` set up two devices that keep running, and can be repeated",
-  { tags: "long" },
   async () => {
     const one = await machine()
     const phone = ["--profile", join(one.directory, "phone")]
@@ -86,7 +87,6 @@ test.runIf(process.platform === "linux")(
 
 test.runIf(process.platform === "linux")(
   "`down` says that quorate has stopped only when it has closed the profile",
-  { tags: "long" },
   async () => {
     const one = await machine()
     await one.loggedIn()
@@ -118,7 +118,6 @@ test("`down` says so if a process that it can't stop uses the login", async () =
 
 test.runIf(process.platform === "linux")(
   "`status` says that nothing runs here, and cron can start quorate with the line that `up` prints",
-  { tags: "long" },
   async () => {
     const one = await machine()
     await one.loggedIn()
@@ -148,28 +147,24 @@ test("`up` without a terminal says what a new device needs, and creates no profi
   expect(existsSync(one.profile)).toBe(false)
 })
 
-test(
-  "`up` asks again for an address and a client ID that are wrong",
-  { tags: "long" },
-  async () => {
-    const one = await machine()
-    one.hasOwnProcesses = false
-    one.environment = { PATH: one.directory }
-    const { issuer } = one.server
-    const answers = ["", "127.0.0.1:1", "quorate-publc", issuer, "quorate-public", ""]
-    const up = one.startHere(
-      answers.map((answer) => () => answer),
-      "up",
-    )
+test("`up` asks again for an address and a client ID that are wrong", async () => {
+  const one = await machine()
+  one.hasOwnProcesses = false
+  one.environment = { PATH: one.directory }
+  const { issuer } = one.server
+  const answers = ["", "127.0.0.1:1", "quorate-publc", issuer, "quorate-public", ""]
+  const up = one.startHere(
+    answers.map((answer) => () => answer),
+    "up",
+  )
 
-    await visit(await up.printsNote(/or open (\S+)/))
+  await visit(await up.printsNote(/or open (\S+)/))
 
-    expect(await up.ended).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/^Ready\. `quorate token`/),
-    })
-  },
-)
+  expect(await up.ended).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^Ready\. `quorate token`/),
+  })
+})
 
 test("a mistake in the first `init` can be corrected by a second one until somebody has logged in", async () => {
   const one = await lab()
@@ -191,36 +186,32 @@ test("a mistake in the first `init` can be corrected by a second one until someb
   expect((await one.run("token")).code).toBe(0)
 })
 
-test(
-  "`reset` of one device leaves the login to the others, and the device can join again",
-  { tags: "long" },
-  async () => {
-    const one = await lab()
-    await one.loggedIn()
-    await one.start("run").prints(/started/)
-    const phone = ["--profile", join(one.directory, "phone"), "--name", "phone"]
-    const at = phone.slice(0, 2)
-    const ticket = async (): Promise<string> => String((await one.json("invite")).value["ticket"])
-    await one.run("join", await ticket(), ...phone)
+test("`reset` of one device leaves the login to the others, and the device can join again", async () => {
+  const one = await lab()
+  await one.loggedIn()
+  await one.start("run").prints(/started/)
+  const phone = ["--profile", join(one.directory, "phone"), "--name", "phone"]
+  const at = phone.slice(0, 2)
+  const ticket = async (): Promise<string> => String((await one.json("invite")).value["ticket"])
+  await one.run("join", await ticket(), ...phone)
 
-    // The status on the disk is the same before a quorum has confirmed it again. `reset` needs it
-    // to decide whether it may end the login.
-    expect(onDisk(openProfileDirectory(one.profile))).toMatchObject({
-      epoch: 1,
-      members: { length: 2 },
-    })
-    const asked = await one.run("reset", ...at)
-    const done = await one.json("reset", "--yes", ...at)
-    const left = existsSync(join(one.directory, "phone"))
-    const joined = await one.run("join", await ticket(), ...phone)
+  // The status on the disk is the same before a quorum has confirmed it again. `reset` needs it
+  // to decide whether it may end the login.
+  expect(onDisk(openProfileDirectory(one.profile))).toMatchObject({
+    epoch: 1,
+    members: { length: 2 },
+  })
+  const asked = await one.run("reset", ...at)
+  const done = await one.json("reset", "--yes", ...at)
+  const left = existsSync(join(one.directory, "phone"))
+  const joined = await one.run("join", await ticket(), ...phone)
 
-    expect(asked).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") })
-    expect(done).toMatchObject({ code: 0, value: { reset: true, left: true } })
-    expect(left).toBe(false)
-    expect(joined).toMatchObject({ code: 0 })
-    expect((await one.run("token", ...at)).code).toBe(0)
-  },
-)
+  expect(asked).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") })
+  expect(done).toMatchObject({ code: 0, value: { reset: true, left: true } })
+  expect(left).toBe(false)
+  expect(joined).toMatchObject({ code: 0 })
+  expect((await one.run("token", ...at)).code).toBe(0)
+})
 
 test("`reset` of the only device ends the login at the server, but is rejected while a program uses it", async () => {
   const one = await lab()
@@ -240,7 +231,6 @@ test("`reset` of the only device ends the login at the server, but is rejected w
 
 test.runIf(process.platform === "linux")(
   "`reset` leaves no empty folder where the server has ended the login",
-  { tags: "long" },
   async () => {
     const one = await machine()
     await one.run("up", ...client(one))
@@ -254,7 +244,6 @@ test.runIf(process.platform === "linux")(
 
 test.runIf(process.platform === "linux")(
   "`reset` says where to end the login if the server can't be reached",
-  { tags: "long" },
   async () => {
     const one = await machine()
     await one.run("up", ...client(one))
@@ -270,7 +259,7 @@ test.runIf(process.platform === "linux")(
 )
 
 // A migration tool has copied the profile to a new computer, and the original stays in use.
-describe.runIf(process.platform === "linux")("the copy of an only device", { tags: "long" }, () => {
+describe.runIf(process.platform === "linux")("the copy of an only device", () => {
   async function originalAndCopy(policy = "strict") {
     const one = await machine()
     await one.run("up", ...client(one))

@@ -1,3 +1,5 @@
+// @module-tag full
+
 // One gateway serves the programs of all logins of a user. Each login has a process of
 // `quorate run`.
 
@@ -42,27 +44,23 @@ async function user(count: number): Promise<{
 
 const tokenOf = async (one: Lab): Promise<string> => (await one.run("token")).stdout.trim()
 
-test(
-  "the programs of two logins get their tokens at the same address, even after the process that served them was killed",
-  { tags: "long" },
-  async () => {
-    const { logins, port } = await user(2)
-    const [work, home] = logins as [(typeof logins)[0], (typeof logins)[0]]
-    const first = work.one.start("run")
-    await first.prints(new RegExp(`listening at http://127.0.0.1:${port}`))
-    const second = home.one.start("run")
-    await second.prints(/another process of yours serves your programs/)
-    const tokens = [await tokenOf(work.one), await tokenOf(home.one)]
+test("the programs of two logins get their tokens at the same address, even after the process that served them was killed", async () => {
+  const { logins, port } = await user(2)
+  const [work, home] = logins as [(typeof logins)[0], (typeof logins)[0]]
+  const first = work.one.start("run")
+  await first.prints(new RegExp(`listening at http://127.0.0.1:${port}`))
+  const second = home.one.start("run")
+  await second.prints(/another process of yours serves your programs/)
+  const tokens = [await tokenOf(work.one), await tokenOf(home.one)]
 
-    expect(await Promise.all(logins.map(({ refresh }) => refresh()))).toEqual(tokens)
-    first.process.kill("SIGKILL")
-    await second.prints(new RegExp(`listening at http://127.0.0.1:${port}`))
+  expect(await Promise.all(logins.map(({ refresh }) => refresh()))).toEqual(tokens)
+  first.process.kill("SIGKILL")
+  await second.prints(new RegExp(`listening at http://127.0.0.1:${port}`))
 
-    await vi.waitFor(async () =>
-      expect(await Promise.all(logins.map(({ refresh }) => refresh()))).toEqual(tokens),
-    )
-  },
-)
+  await vi.waitFor(async () =>
+    expect(await Promise.all(logins.map(({ refresh }) => refresh()))).toEqual(tokens),
+  )
+})
 
 test("`run`, `status` and `doctor` report a failure if another program uses the gateway's port", async () => {
   const { logins, port } = await user(1)
@@ -86,7 +84,6 @@ test("`run`, `status` and `doctor` report a failure if another program uses the 
 // After a reboot, either of the two may start first.
 test.each(["SIGTERM", "SIGKILL"] as const)(
   "`run` leaves a port that it only serves for an adopted program to `gateway --listen`, and serves it again after %s",
-  { tags: "long" },
   async (signal) => {
     const { logins, port: usual } = await user(1)
     const [{ one }] = logins as [(typeof logins)[0]]

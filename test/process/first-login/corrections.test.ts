@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // What `up` and `login` do with each option and each answer after a first login has failed.
 

@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // Each mistake fails a first login. The user follows its hint in the same profile, and gets a token.
 

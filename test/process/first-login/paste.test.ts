@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // A login in a container: the user's browser is elsewhere, and can't reach the listener.
 

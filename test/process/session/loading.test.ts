@@ -1,3 +1,5 @@
+// @module-tag full
+
 // What a process loads. An IPC client needs neither the schemas nor the network, and a program that
 // only reads the cached token needs even less.
 
@@ -51,14 +53,11 @@ test("an IPC client loads neither zod nor libp2p nor an OAuth library", { retry:
   expect(packages.filter((name) => /zod|libp2p|oauth4webapi/.test(name))).toEqual([])
 })
 
-test(
-  "an IPC client that keeps running loads in advance what a primary process needs, but not the network",
-  { tags: "long" },
-  async () => {
-    const at = await startServer()
-    await primaryAndIpcClients(at, 0)
+test("an IPC client that keeps running loads in advance what a primary process needs, but not the network", async () => {
+  const at = await startServer()
+  await primaryAndIpcClients(at, 0)
 
-    const urls = await modulesOf(`
+  const urls = await modulesOf(`
     import { openSession } from ${moduleUrl("src/index.ts")}
     const session = await openSession({ profile: ${JSON.stringify(at.profile)} })
     const rehearsal = ${moduleUrl("src/session/process/open/warm-up.ts")}
@@ -67,10 +66,9 @@ test(
     await session.close()
   `)
 
-    expect(packagesOf(urls)).toContain("zod")
-    expect(packagesOf(urls).filter((name) => name.includes("libp2p"))).toEqual([])
-  },
-)
+  expect(packagesOf(urls)).toContain("zod")
+  expect(packagesOf(urls).filter((name) => name.includes("libp2p"))).toEqual([])
+})
 
 test("reading the cached token loads no package, and needs no primary process", async () => {
   const at = await startServer()
@@ -87,24 +85,20 @@ test("reading the cached token loads no package, and needs no primary process", 
   expect(urls.filter((url) => url.includes("/machine/keychain"))).toEqual([])
 })
 
-test(
-  "the primary process of a single member loads the schemas, but not the network",
-  { tags: "long" },
-  async () => {
-    const at = await startServer()
+test("the primary process of a single member loads the schemas, but not the network", async () => {
+  const at = await startServer()
 
-    const urls = await modulesOf(`
+  const urls = await modulesOf(`
     import { openSession } from ${moduleUrl("src/index.ts")}
     const provider = { issuer: "http://127.0.0.1:9", clientId: "app" }
     const session = await openSession({ profile: ${JSON.stringify(at.profile)}, provider, key: "file" })
     await session.close()
   `)
 
-    const packages = packagesOf(urls)
-    expect(packages).toContain("zod")
-    expect(packages.filter((name) => name.includes("libp2p"))).toEqual([])
-  },
-)
+  const packages = packagesOf(urls)
+  expect(packages).toContain("zod")
+  expect(packages.filter((name) => name.includes("libp2p"))).toEqual([])
+})
 
 test("a refresh worker loads only msgpackr, and neither undici nor a schema", async () => {
   const urls = await modulesOf(`
@@ -122,36 +116,29 @@ test("importing the library loads neither a package nor a session", async () => 
   expect(urls.length).toBeLessThan(37)
 })
 
-test(
-  "a program that uses a gateway loads only the parser of its events",
-  { tags: "long" },
-  async () => {
-    const urls = await modulesOf(`
+test("a program that uses a gateway loads only the parser of its events", async () => {
+  const urls = await modulesOf(`
     import { openSession } from ${moduleUrl("src/index.ts")}
     const session = await openSession({ cluster: { gateway: "http://127.0.0.1:9", secret: "x" } })
     if (session.status().cause !== "gateway_lost") throw new Error("not lost")
   `)
 
-    expect(urls.some((url) => url.endsWith("/remote/src/gateway/coordinator.ts"))).toBe(true)
-    expect(packagesOf(urls)).toEqual(["eventsource-parser"])
-  },
-)
+  expect(urls.some((url) => url.endsWith("/remote/src/gateway/coordinator.ts"))).toBe(true)
+  expect(packagesOf(urls)).toEqual(["eventsource-parser"])
+})
 
-test("`quorate token` loads no package if it has a valid token", { tags: "long" }, async () => {
+test("`quorate token` loads no package if it has a valid token", async () => {
   const urls = await modulesOf(`await import(${moduleUrl("packages/cli/src/start.ts")})`)
 
   expect(packagesOf(urls)).toEqual([])
 })
 
-test(
-  "a primary process loads ML-KEM only if the login is hardened, and has the token as soon as it is open",
-  { tags: "long" },
-  async () => {
-    const at = await startServer()
-    const { host: primary } = await primaryAndIpcClients(at, 0)
-    await primary.close()
-    const opened = (generation: number, then = ""): Promise<readonly string[]> =>
-      modulesOf(`
+test("a primary process loads ML-KEM only if the login is hardened, and has the token as soon as it is open", async () => {
+  const at = await startServer()
+  const { host: primary } = await primaryAndIpcClients(at, 0)
+  await primary.close()
+  const opened = (generation: number, then = ""): Promise<readonly string[]> =>
+    modulesOf(`
       import { openSession } from ${moduleUrl("src/index.ts")}
       const session = await openSession({ profile: ${JSON.stringify(at.profile)}, waitForMember: true })
       const token = await session.getToken({ mode: "cached-only" })
@@ -160,16 +147,15 @@ test(
       await session.close()
     `)
 
-    const before = await opened(1)
-    await opened(
-      1,
-      `await session.harden()
+  const before = await opened(1)
+  await opened(
+    1,
+    `await session.harden()
      while (session.status().withoutHybridKey?.length !== 0) await new Promise((resolve) => setTimeout(resolve, 20))
      await session.getToken({ mode: "force" })`,
-    )
-    const after = await opened(2)
+  )
+  const after = await opened(2)
 
-    expect(packagesOf(before)).not.toContain("@noble/post-quantum")
-    expect(packagesOf(after)).toContain("@noble/post-quantum")
-  },
-)
+  expect(packagesOf(before)).not.toContain("@noble/post-quantum")
+  expect(packagesOf(after)).toContain("@noble/post-quantum")
+})
