@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // How many messages a refresh costs as the cluster grows. The benchmark `scale` has the figures for
 // a hundred members.

@@ -94,38 +94,42 @@ test("the README's program logs in once, and brings that login to a second compu
   expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
 })
 
-test("the guide's program pairs two devices, and each then works while the other is off", async () => {
-  const as = await server({ accessTokenTtlSeconds: 3_600 })
-  const storage = join(directory(), "quorate.git")
-  execFileSync("git", ["init", "--quiet", "--bare", storage])
-  const program = programOf("docs/guides/embedding.md", "TICKET", as).replace(
-    "git@example.com:me/quorate.git",
-    storage,
-  )
-  const [first, second] = [device(program), device(program)]
-  const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
-  await expect(second.run([], "typo")).rejects.toMatchObject(failsWith("this isn't a ticket"))
-  expect(program.trim().split("\n").length).toBeLessThanOrEqual(22)
+test(
+  "the guide's program pairs two devices, and each then works while the other is off",
+  { tags: "full" },
+  async () => {
+    const as = await server({ accessTokenTtlSeconds: 3_600 })
+    const storage = join(directory(), "quorate.git")
+    execFileSync("git", ["init", "--quiet", "--bare", storage])
+    const program = programOf("docs/guides/embedding.md", "TICKET", as).replace(
+      "git@example.com:me/quorate.git",
+      storage,
+    )
+    const [first, second] = [device(program), device(program)]
+    const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
+    await expect(second.run([], "typo")).rejects.toMatchObject(failsWith("this isn't a ticket"))
+    expect(program.trim().split("\n").length).toBeLessThanOrEqual(22)
 
-  const inviting = first.run(["invite"])
-  const ticket = await ticketOf(inviting)
-  expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
-  expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/Paired\n200\n$/) })
+    const inviting = first.run(["invite"])
+    const ticket = await ticketOf(inviting)
+    expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
+    expect(await inviting).toMatchObject({ stdout: expect.stringMatching(/Paired\n200\n$/) })
 
-  expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
-  for (const { profile, run } of [second, first]) {
-    expect(await run()).toEqual({ stdout: "200\n", stderr: "" })
-    const alone = await open({ profile })
-    const before = await alone.getToken()
-    const after = await alone.getToken({ rejected: before.accessToken })
-    expect(after.generation).toBeGreaterThan(before.generation)
-    await alone.close()
-  }
-  expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
+    expect(await second.run([], ticket)).toMatchObject({ stdout: "200\n" })
+    for (const { profile, run } of [second, first]) {
+      expect(await run()).toEqual({ stdout: "200\n", stderr: "" })
+      const alone = await open({ profile })
+      const before = await alone.getToken()
+      const after = await alone.getToken({ rejected: before.accessToken })
+      expect(after.generation).toBeGreaterThan(before.generation)
+      await alone.close()
+    }
+    expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
 
-  await as.setOffline(true)
-  await expect(first.run()).rejects.toMatchObject(failsWith("fetch failed"))
-})
+    await as.setOffline(true)
+    await expect(first.run()).rejects.toMatchObject(failsWith("fetch failed"))
+  },
+)
 
 /** A vendor's API, and an `ssh` that reaches its repository only with a key that the API was given. */
 async function vendor(userinfoEndpoint: string): Promise<{ origin: string; PATH: string }> {
@@ -152,12 +156,15 @@ echo "Permission denied (publickey)." >&2; exit 255
   return { origin, PATH: [programs, process.env["PATH"]].join(delimiter) }
 }
 
-test("a vendor's API gives each computer a deploy key for the witness", async ({ skip }) => {
-  skip(!isThere("ssh-keygen"), "needs the Debian package openssh-client")
-  const as = await server({ accessTokenTtlSeconds: 3_600 })
-  const { origin, PATH } = await vendor(as.userinfoEndpoint)
-  const recipe = programOf("docs/guides/vendors.md", "ssh-keygen", as, origin)
-  const program = `${stripTypeScriptTypes(recipe)}
+test(
+  "a vendor's API gives each computer a deploy key for the witness",
+  { tags: "full" },
+  async ({ skip }) => {
+    skip(!isThere("ssh-keygen"), "needs the Debian package openssh-client")
+    const as = await server({ accessTokenTtlSeconds: 3_600 })
+    const { origin, PATH } = await vendor(as.userinfoEndpoint)
+    const recipe = programOf("docs/guides/vendors.md", "ssh-keygen", as, origin)
+    const program = `${stripTypeScriptTypes(recipe)}
     import { openSession } from "quorate"
     const [command, home] = [process.argv[2], process.env.HOME]
     const session = await openSession({
@@ -174,16 +181,17 @@ test("a vendor's API gives each computer a deploy key for the witness", async ({
     else console.log((await session.getToken({ mode: "force" })).source)
     await invitation?.completed()
     await session.close()`
-  const [desk, laptop] = [device(program, { PATH }), device(program, { PATH })]
+    const [desk, laptop] = [device(program, { PATH }), device(program, { PATH })]
 
-  const inviting = desk.run(["invite"])
-  await laptop.run(["join"], await ticketOf(inviting))
-  await inviting
+    const inviting = desk.run(["invite"])
+    await laptop.run(["join"], await ticketOf(inviting))
+    await inviting
 
-  // The other computer is off, so a refresh needs the witness.
-  expect(await laptop.run()).toMatchObject({ stdout: "refresh\n" })
-  expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
-})
+    // The other computer is off, so a refresh needs the witness.
+    expect(await laptop.run()).toMatchObject({ stdout: "refresh\n" })
+    expect(as.counters()).toMatchObject({ tokensSentTwice: 0 })
+  },
+)
 
 /** Starts a program with prompts. Returns a function that answers one, and returns the next screen. */
 async function promptsOf({ run }: ReturnType<typeof device>) {

@@ -115,15 +115,19 @@ test("another URL of the same storage works, also with new credentials", async (
   await untilSetUp(session)
 })
 
-test("a renamed host works, and a device that still reaches the old one follows", async () => {
-  const { desk, laptop, next, old } = await paired()
-  old.keyId = "shut down"
-  copy(old, next)
-  expect(await refreshAlone(desk, next.url)).toBeUndefined()
+test(
+  "a renamed host works, and a device that still reaches the old one follows",
+  { tags: "full" },
+  async () => {
+    const { desk, laptop, next, old } = await paired()
+    old.keyId = "shut down"
+    copy(old, next)
+    expect(await refreshAlone(desk, next.url)).toBeUndefined()
 
-  old.keyId = "key"
-  expect(await refreshAlone(laptop, next.url)).toBeUndefined()
-})
+    old.keyId = "key"
+    expect(await refreshAlone(laptop, next.url)).toBeUndefined()
+  },
+)
 
 test.for(["/bucket", "/bucket/"])(
   "a first setup refuses an endpoint that ends in %s, and its corrected URL works",

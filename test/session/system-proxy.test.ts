@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 // The Electron guide's recipe for the system's proxy, as it is printed there.
 

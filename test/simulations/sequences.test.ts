@@ -5,9 +5,12 @@ import { expect, test } from "vitest"
 
 import { ALL_POLICIES, exploreSequences } from "../../cluster/simulate/sequences.ts"
 
-test.each(ALL_POLICIES)("a working token survives any two steps under $type", async (policy) => {
-  const { failures, outcomes } = await exploreSequences(policy, 2)
+for (const policy of ALL_POLICIES) {
+  const tags = policy.type === "strict" || policy.type === "grace" ? [] : ["full"]
+  test(`a working token survives any two steps under ${policy.type}`, { tags }, async () => {
+    const { failures, outcomes } = await exploreSequences(policy, 2)
 
-  expect(failures).toEqual([])
-  expect(outcomes.survived).toBeGreaterThan(50)
-})
+    expect(failures).toEqual([])
+    expect(outcomes.survived).toBeGreaterThan(50)
+  })
+}

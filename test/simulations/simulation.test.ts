@@ -59,9 +59,13 @@ async function readNewerPairInStorage(): Promise<Counts> {
   return observer.reached
 }
 
+test("12 seeds keep every rule", { tags: "long" }, async () => {
+  expect((await simulated(12, false, 101)).broken).toEqual([])
+})
+
 test(
   "60 seeds keep every rule, and reach every verdict, entry and cause",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const { broken, coverage } = await simulated(60, false, 101)
     const rare = { ...(await loseQuorumBeforeResend()), ...(await readNewerPairInStorage()) }

@@ -226,25 +226,29 @@ test("the Google adapter refreshes once for five rejected requests, and not for 
   })
 })
 
-test("an API that rejects every token causes five refreshes for all clients together, not one per request", async () => {
-  vi.stubEnv("QUORATE_REFRESHES_PER_MINUTE", "")
-  const as = await server()
-  const target = await api({ answer: (_, response) => response.writeHead(401).end() })
-  const { session } = await loggedIn(as, { origins: [target.url] })
-  const instance = axios.create({ baseURL: target.url })
-  attachSession(instance, session)
-  const google = new SessionAuthClient(session)
-  const clients = [
-    (path: number) => session.fetch(target.url + path),
-    (path: number) => instance.get(`${path}`).catch(() => null),
-    (path: number) => google.request({ url: target.url + path }).catch(() => null),
-  ]
+test(
+  "an API that rejects every token causes five refreshes for all clients together, not one per request",
+  { tags: "full" },
+  async () => {
+    vi.stubEnv("QUORATE_REFRESHES_PER_MINUTE", "")
+    const as = await server()
+    const target = await api({ answer: (_, response) => response.writeHead(401).end() })
+    const { session } = await loggedIn(as, { origins: [target.url] })
+    const instance = axios.create({ baseURL: target.url })
+    attachSession(instance, session)
+    const google = new SessionAuthClient(session)
+    const clients = [
+      (path: number) => session.fetch(target.url + path),
+      (path: number) => instance.get(`${path}`).catch(() => null),
+      (path: number) => google.request({ url: target.url + path }).catch(() => null),
+    ]
 
-  for (const send of clients) {
-    for (let sent = 0; sent < 8; sent += 1) await send(sent)
-    expect(as.counters().posts).toBe(5)
-  }
-})
+    for (const send of clients) {
+      for (let sent = 0; sent < 8; sent += 1) await send(sent)
+      expect(as.counters().posts).toBe(5)
+    }
+  },
+)
 
 const CLIENTS: Record<
   string,

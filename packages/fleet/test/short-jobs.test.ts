@@ -1,4 +1,4 @@
-// @module-tag long
+// @module-tag full
 
 import { testShortJobs } from "./short-jobs.ts"
 import { EtcdStandIn } from "./stores/etcd-stand-in.ts"

@@ -136,17 +136,21 @@ test("a device that is removed through the storage can't repeat its join", SLOW,
   await expect(laptop.join(ticket)).rejects.toMatchObject({ code: "ALREADY_INITIALIZED" })
 })
 
-test("a device that is shut out can press the button of a failed invitation", SLOW, async () => {
-  const { desk, laptop, profile, ticket } = await home()
-  const id = await link(laptop, ticket)
-  await laptop.close()
-  await desk.removeMember(id)
-  await desk.getToken({ mode: "force", timeoutMs: 60_000 })
-  const again = await open({ profile })
-  await again.catchUp()
-  const [button] = await buttonsAfter(again.invite())
+test(
+  "a device that is shut out can press the button of a failed invitation",
+  { ...SLOW, tags: "full" },
+  async () => {
+    const { desk, laptop, profile, ticket } = await home()
+    const id = await link(laptop, ticket)
+    await laptop.close()
+    await desk.removeMember(id)
+    await desk.getToken({ mode: "force", timeoutMs: 60_000 })
+    const again = await open({ profile })
+    await again.catchUp()
+    const [button] = await buttonsAfter(again.invite())
 
-  await again.perform(button!, { ticket: (await desk.invite()).ticket, witnessStorage: URL })
+    await again.perform(button!, { ticket: (await desk.invite()).ticket, witnessStorage: URL })
 
-  expect(await again.getToken()).toMatchObject({ epoch: 1 })
-})
+    expect(await again.getToken()).toMatchObject({ epoch: 1 })
+  },
+)

@@ -121,7 +121,7 @@ const SHUT_OUT = { timeout: 200_000 }
 
 test(
   "a copied profile continues as a new member, the original is removed, and both say why",
-  { tags: "long" },
+  { tags: "full" },
   async () => {
     const as = await server()
     const first = await loggedIn(as, { name: "first" })

@@ -87,6 +87,7 @@ test.for([
 
 test.for(["single", "former pair"] as const)(
   "with a gateway's client, the last device (%s) keeps its cluster and cleans the storage",
+  { tags: "full" },
   async (kind) => {
     const { as, profile, session, storage, tokens } = await lastDevice(kind)
     const id = ownId(session)

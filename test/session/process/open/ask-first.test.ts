@@ -165,28 +165,32 @@ exec sh -c "$last"
     return { ...pair, calls: () => readFileSync(calls!, "utf8"), fail }
   }
 
-  test("an outage or one silence counts for five minutes, and a second silence for longer", async () => {
-    const { calls, epoch, fail, profile } = await withGit()
-    const before = starts()
-    const last = () => profileAskNotes(profile).last()
+  test(
+    "an outage or one silence counts for five minutes, and a second silence for longer",
+    { tags: "full" },
+    async () => {
+      const { calls, epoch, fail, profile } = await withGit()
+      const before = starts()
+      const last = () => profileAskNotes(profile).last()
 
-    fail("echo 'ssh: connect to host localhost port 22: Network is unreachable' >&2; exit 255")
-    expect([await epoch(), await epoch()]).toEqual([1, 1])
-    expect(calls()).toBe("1\n")
-    expect(last()).toMatchObject({ state: "done", isHeld: false })
+      fail("echo 'ssh: connect to host localhost port 22: Network is unreachable' >&2; exit 255")
+      expect([await epoch(), await epoch()]).toEqual([1, 1])
+      expect(calls()).toBe("1\n")
+      expect(last()).toMatchObject({ state: "done", isHeld: false })
 
-    fail("exec sleep 30")
-    for (const isHeld of [false, true]) {
-      pause(profile)
-      if (isHeld) deniedEarlier(profile)
-      const session = await open({ profile, waitForMember: undefined })
-      expect((await session.getToken()).epoch).toBe(1)
-      await expect.poll(() => readFileSync(join(profile, "asked"), "utf8")).toContain("denials")
-      await expect.poll(last).toMatchObject({ state: "done", isHeld })
-      await session.close()
-    }
-    expect(starts()).toBe(before)
-  })
+      fail("exec sleep 30")
+      for (const isHeld of [false, true]) {
+        pause(profile)
+        if (isHeld) deniedEarlier(profile)
+        const session = await open({ profile, waitForMember: undefined })
+        expect((await session.getToken()).epoch).toBe(1)
+        await expect.poll(() => readFileSync(join(profile, "asked"), "utf8")).toContain("denials")
+        await expect.poll(last).toMatchObject({ state: "done", isHeld })
+        await session.close()
+      }
+      expect(starts()).toBe(before)
+    },
+  )
 })
 
 test("without a witness, only the device without the vote asks, also through another process", async () => {
