@@ -8,7 +8,7 @@ import type { Coordinator } from "../../../core/ports/coordinator.ts"
 import type { AtRestCipher } from "../../../core/ports/crypto.ts"
 import type { KnownProvider } from "../../../core/oauth/provider.ts"
 import { type ProfileDirectory, profileDirectory } from "../../../io/machine/profile.ts"
-import { BINDING_FILE, StandbyFiles, standbyProfile } from "./files.ts"
+import { BINDING_FILE, hasStandbyFiles, StandbyFiles, standbyProfile } from "./files.ts"
 import type * as Profiles from "./standby-profiles.ts"
 import type { SavedLogin, StandbyStore } from "./types.ts"
 
@@ -67,7 +67,8 @@ export class ProfileStandbyStore extends StandbyFiles implements StandbyStore {
 
   async deleteUnbound(): Promise<void> {
     const { directory, key } = this.#options
-    await (await profiles()).deleteLeftovers(directory, key, -Infinity)
+    if (hasStandbyFiles(directory.path))
+      await (await profiles()).deleteLeftovers(directory, key, -Infinity)
   }
 }
 
