@@ -48,6 +48,7 @@ export function eraseProfile(
 ): void {
   // The store comes last, so that the next start repeats these steps after a crash.
   for (const { key } of journal.answered()) journal.settle(key)
+  const hasStandby = hasStandbyFiles(directory.path)
   // The session deletes a standby login that is in use, once it has closed its files.
   if (new StandbyFiles(directory.path, atRest).readBinding()?.id == null)
     tryOrNull(() => deleteStandbyFiles(directory.path))
@@ -57,7 +58,7 @@ export function eraseProfile(
     ["admission", encodeAdmission({ contacts, founders, incarnation, member })],
   ])
   // If the session is killed before it has deleted them, the next start does it.
-  if (hasStandbyFiles(directory.path)) blobs.set("old-standby", Uint8Array.of(1))
+  if (hasStandby) blobs.set("old-standby", Uint8Array.of(1))
   for (const name of KEPT) {
     const bytes = storage.readBlob(name)
     if (bytes !== null) blobs.set(name, bytes)

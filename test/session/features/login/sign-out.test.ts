@@ -4,6 +4,7 @@
 
 import { cpSync, globSync, mkdirSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { setImmediate } from "node:timers/promises"
 
 import { expect, test, vi } from "vitest"
 
@@ -135,6 +136,20 @@ test.for([
     expect(await watcher.getToken({ mode: "force" })).toMatchObject({ generation: 2 })
   },
 )
+
+test("a logout cancels a login that waits for the last device's sign-out", async () => {
+  const { as, profile, session, tokens } = await lastDevice("single")
+  addGatewayClient(profile)
+  const given = await as.mint()
+  const signingOut = session.signOut()
+  await soon(() => expect(session.status().stage).toBe("relogin"))
+  const loggingIn = session.login(given).catch((error: unknown) => error)
+  await setImmediate()
+
+  await Promise.all([session.logout(), signingOut, loggingIn])
+
+  expect(await tokens()).toEqual([])
+})
 
 test("the sign-out of a computer that was never linked names no other devices", async () => {
   const { session } = await lastDevice("single")
