@@ -49,8 +49,8 @@ export interface TokenCredential {
 /**
  * Returns a credential for an Azure SDK client. The client always gets the login's own token,
  * whichever scopes it requests, so the login must include those scopes. For a minute after its
- * first use of another account, a claims challenge throws `DECLINED`, because the challenged request
- * may be one of the previous account.
+ * first use of another account, a claims challenge throws `DECLINED`, because the challenged
+ * request may be one of the previous account.
  */
 export function tokenCredential(
   session: Pick<Session, "getToken"> & Partial<Pick<Session, "peekToken">>,

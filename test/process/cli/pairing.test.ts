@@ -90,7 +90,7 @@ test("`run` ends at once at a signal, even after it has admitted a device", asyn
   expect(await host.ended).toMatchObject({ code: 143 })
 })
 
-test("a host admits only one device per ticket, and `remove --compromised` ends the login", async () => {
+test("a host admits only one device per ticket, and `remove --compromised` revokes the grant", async () => {
   const one = await lab()
   await one.loggedIn()
   await one.start("run").prints(/started/)
