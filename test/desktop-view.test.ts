@@ -3,7 +3,7 @@ import { expect, test } from "vitest"
 import { hintFor, type Seen } from "../examples/desktop/slint/demo/guide.ts"
 import { historyAfter } from "../examples/desktop/token-view.ts"
 import { taskOf, type View, viewOf, type ViewInput } from "../examples/desktop/view.ts"
-import { type ClusterStatus, describeError, QuorateError } from "../src/index.ts"
+import { type ClusterStatus, describeError, QuorateError, stageTexts } from "../src/index.ts"
 import { INITIAL_CLUSTER_STATUS } from "../src/io/wire/status-fields.ts"
 
 const NAMES = ["Laptop", "Desktop", "Studio"]
@@ -24,7 +24,7 @@ const READY: ClusterStatus = {
   irreplaceable: [],
   members: NAMES.map((name) => ({ ...MEMBER, id: name, name, self: name === "Studio" })),
 }
-const IDLE = { running: null, task: null, code: null, call: null, error: null }
+const IDLE = { running: null, task: null, invitation: null, call: null, error: null }
 
 function view(changes: Partial<ClusterStatus>, question: ViewInput["question"] = null): View {
   const status = { ...READY, ...changes }
@@ -46,6 +46,19 @@ test("the desktop example offers a takeover only while it is advised, and states
       text: expect.stringContaining("logs all your devices out"),
       button: { action: "confirm" },
     },
+  })
+})
+
+test("the desktop example shows a ticket, with the warning if it adds a vote", () => {
+  const [second, third] = [false, true].map((addsVote) => {
+    const state = { ...IDLE, invitation: { addsVote, ticket: "QUORATE2" }, status: READY }
+    return viewOf({ ...state, device: "Studio", history: null, nowMs: 0, question: null }).dialog
+  })
+
+  expect(second?.text).not.toContain(stageTexts().inviteWarning)
+  expect(third).toMatchObject({
+    ticket: "QUORATE2",
+    text: expect.stringContaining(stageTexts().inviteWarning),
   })
 })
 

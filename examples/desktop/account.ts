@@ -4,7 +4,7 @@
  */
 
 import { describeError, openSession, type PerformOptions, type SessionOptions } from "quorate"
-import type { ClusterStatus, Session, StageAction, StageDescription } from "quorate"
+import type { ClusterStatus, OpenInvitation, Session, StageAction, StageDescription } from "quorate"
 
 export interface AccountOptions extends Pick<PerformOptions, "openBrowser"> {
   readonly session: SessionOptions
@@ -19,14 +19,14 @@ export interface AccountState {
   /** Null until the session is open. */
   readonly status: ClusterStatus | null
   readonly running: Task | null
-  /** The code of the open invitation. */
-  readonly code: string | null
+  /** While it is open. Its ticket is a secret. If it `addsVote`, show `inviteWarning` beside it. */
+  readonly invitation: Pick<OpenInvitation, "addsVote" | "ticket"> | null
   /** Why the last task failed. */
   readonly error: StageDescription | null
 }
 
 export class Account {
-  state: AccountState = { status: null, running: null, code: null, error: null }
+  state: AccountState = { status: null, running: null, invitation: null, error: null }
   session: Session | null = null
   readonly #options: AccountOptions
   #cancel = new AbortController()
@@ -36,13 +36,13 @@ export class Account {
     this.#options = options
   }
 
-  /** Runs one task at a time, and never rejects. `ticket` is the code for `join`. */
+  /** Runs one task at a time, and never rejects. `join` needs the `ticket`. */
   async run(task: Task, ticket?: string): Promise<void> {
     if (this.state.running !== null) return
     const { signal } = (this.#cancel = new AbortController())
     this.#update({ running: task, error: null })
     const error = await this.#perform(task, signal, ticket).then(() => null, describeError)
-    this.#update({ running: null, code: null, error: error?.silent ? null : error })
+    this.#update({ running: null, invitation: null, error: error?.silent ? null : error })
   }
 
   /** Cancels the task in progress, or dismisses the error of the last one. */
@@ -67,9 +67,10 @@ export class Account {
     }
     if (typeof task !== "string") return this.session.perform(task, { openBrowser, signal, ticket })
     if (task === "sign-out") return this.session.signOut()
-    const invitation = task === "invite" ? await this.session.invite({ code: true, signal }) : null
-    this.#update({ code: invitation?.code ?? null })
-    return invitation?.ended
+    if (task !== "invite") return
+    const invitation = await this.session.invite({ signal })
+    this.#update({ invitation: { addsVote: invitation.addsVote, ticket: invitation.ticket } })
+    return invitation.ended
   }
 
   #update(change: Partial<AccountState>): void {

@@ -10,6 +10,7 @@ import {
   type DeviceDescription,
   type StageAction,
   type StageDescription,
+  stageTexts,
 } from "quorate"
 
 import type { AccountState, Task } from "./account.ts"
@@ -44,8 +45,8 @@ export interface Banner extends Omit<Card, "button"> {
 }
 
 export interface Dialog extends Card {
-  /** A code to enter on another device. */
-  readonly code: string
+  /** A ticket to paste on another device. */
+  readonly ticket: string
   /** The placeholder of a text field, whose content becomes the button's value. */
   readonly field: string
   /** The label of the button that cancels. */
@@ -84,7 +85,7 @@ const card = (tone: Tone, title: string, text = "", press = NO_BUTTON): Card => 
 })
 const dialog = (content: Card, cancel: string): Dialog => ({
   ...content,
-  code: "",
+  ticket: "",
   field: "",
   cancel,
 })
@@ -184,13 +185,15 @@ function adviceOf(status: ClusterStatus | null): Card {
   return card("off", "")
 }
 
-function dialogOf({ code, error, question, running, status }: ViewInput): Dialog {
+function dialogOf({ error, invitation, question, running, status }: ViewInput): Dialog {
   if (question !== null) return questionOf(question, status)
   if (error !== null)
     return dialog(card("bad", error.title, error.text, error.actions.map(buttonOf)[0]), "Close")
-  if (code !== null) {
-    const text = "On the other device, choose “Join another device” and enter this one."
-    return { ...dialog(card("good", "Add a device", text), "Cancel"), code }
+  if (invitation !== null) {
+    const { addsVote, ticket } = invitation
+    const step = "On the other device, choose “Join another device” and paste this ticket."
+    const text = addsVote ? `${step} ${stageTexts().inviteWarning}` : step
+    return { ...dialog(card("good", "Add a device", text), "Cancel"), ticket }
   }
   if (running === null || running === "open") return dialog(card("off", ""), "")
   return WHILE_RUNNING[nameOf(running)] ?? dialog(card("busy", "One moment…"), "")
@@ -204,7 +207,7 @@ const IN_BROWSER = dialog(
 const WHILE_RUNNING: Readonly<Partial<Record<TaskName, Dialog>>> = {
   login: IN_BROWSER,
   "standby-login": IN_BROWSER,
-  invite: dialog(card("busy", "Creating a code…"), "Cancel"),
+  invite: dialog(card("busy", "Creating a ticket…"), "Cancel"),
   join: dialog(card("busy", "Joining…", "Keep the other device open."), "Cancel"),
   retry: dialog(card("busy", "Trying again…"), "Cancel"),
 }
@@ -216,8 +219,8 @@ function questionOf(task: Task, status: ClusterStatus | null): Dialog {
     return ask("bad", "Sign out?", "Your other devices stay logged in.", "Sign out this device")
   const { label, members = [], type, warning } = task
   if (type === "join") {
-    const text = warning ?? "On a device that is logged in, choose “Add a device” to get a code."
-    return { ...ask("good", label, text, "Join"), field: "XXXX-XXXX-XXXX-XXXX" }
+    const text = warning ?? "On a device that is logged in, choose “Add a device” to get a ticket."
+    return { ...ask("good", label, text, "Join"), field: "Paste the ticket" }
   }
   if (type !== "remove") return ask("warning", `${label}?`, warning ?? "", "Continue")
   const names = status?.members.filter(({ id }) => members.includes(id)).map(({ name }) => name)

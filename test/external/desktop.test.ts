@@ -24,12 +24,12 @@ async function start() {
 
 async function pair(desktop: Desktop, inviter: string, newcomer: string) {
   await desktop.click(inviter, "Add a device")
-  await desktop.click(inviter, "Copy code")
+  await desktop.click(inviter, "Copy ticket")
   await desktop.shows(inviter, /^Copied$/m)
   await desktop.click(newcomer, "Join another device")
   await desktop.shows(newcomer, /^Join$/m)
   await desktop.press(newcomer, "ctrl+v")
-  await desktop.shows(newcomer, /^Code (?:\w{4}-){3}\w{4}$/m)
+  await desktop.shows(newcomer, /^Ticket QUORATE\d/m)
   await desktop.click(newcomer, "Join")
   await desktop.shows(newcomer, /share one login/)
   await desktop.hides(inviter, /^Cancel$/m)
@@ -48,14 +48,14 @@ test("the windows log in, pair, fail over, fall back, rejoin, remove a device an
   await desktop.shows("Laptop", /^ada\n[^]*^Token \d+$/m)
   await callApi(desktop, "Laptop")
 
-  // A mistyped code and a cancelled invitation do no harm.
+  // A mistyped ticket and a cancelled invitation do no harm.
   await desktop.click("Desktop", "Join another device")
   await desktop.shows("Desktop", /^Join$/m)
   await desktop.press("Desktop", "1", "2", "3", "Return")
   await desktop.shows("Desktop", /code is wrong/)
   await desktop.click("Desktop", "Close")
   await desktop.click("Laptop", "Add a device")
-  await desktop.shows("Laptop", /Copy code/)
+  await desktop.shows("Laptop", /Copy ticket/)
   await desktop.press("Laptop", "Escape")
   await desktop.hides("Laptop", /^Cancel$/m)
 

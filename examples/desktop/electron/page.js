@@ -56,18 +56,18 @@ function drawDevices(devices) {
   for (const [index, device] of devices.entries()) drawCard(list.children[index], device)
 }
 
-function drawDialog({ button, cancel, code, field: placeholder, text, title, tone }) {
+function drawDialog({ button, cancel, field: placeholder, text, ticket, title, tone }) {
   if (title === "") return dialog.close()
   if (dialog.open && find("h2", dialog).textContent === title) return
   dialog.dataset.tone = tone
   write(find("h2", dialog), title)
   write(find("p", dialog), text)
   write(find("#cancel"), cancel)
-  write(find("#copy"), code === "" ? "" : "Copy code")
+  write(find("#copy"), ticket === "" ? "" : "Copy ticket")
   write(find("#confirm"), button.label)
   find("progress", dialog).hidden = tone !== "busy"
-  const hidden = code === "" && placeholder === ""
-  Object.assign(field, { hidden, placeholder, readOnly: code !== "", value: code })
+  const hidden = ticket === "" && placeholder === ""
+  Object.assign(field, { hidden, placeholder, readOnly: ticket !== "", value: ticket })
   find("form").onsubmit = (event) => {
     event.preventDefault()
     if (button.label !== "") account.act(button.action, hidden ? button.value : field.value)

@@ -19,7 +19,7 @@ const hint = (title: string, text: string, button = ""): Hint => ({ title, text,
 
 export const SETTING_UP: Hint = hint(
   "Setting up",
-  "The first device logs in, and invites the other two with a code.",
+  "The first device logs in, and invites the other two with a ticket each.",
 )
 const SET_UP = "Set up all three"
 
@@ -46,7 +46,7 @@ export function hintFor(devices: readonly Seen[]): Hint {
       ? hint("These are separate logins", "To join another device's login, sign out first.", SET_UP)
       : hint(
           "Add the other devices",
-          "Choose “Add a device”, and enter its code in another window.",
+          "Choose “Add a device”, and paste its ticket in another window.",
           SET_UP,
         )
   const [gone] = down

@@ -137,9 +137,12 @@ async function pairAll([first, ...others]: readonly Device[]): Promise<void> {
   if ((await first.run("login"))?.status?.expiresAt == null) return
   for (const other of others) {
     const ended = first.run("invite")
-    const invited = await Promise.race([ended, first.until(({ code }) => code !== null)])
-    if (!invited?.code) return
-    const joined = await other.run("join", invited.code)
+    const invited = await Promise.race([
+      ended,
+      first.until(({ invitation }) => invitation !== null),
+    ])
+    if (!invited?.invitation) return
+    const joined = await other.run("join", invited.invitation.ticket)
     // The user has cancelled, or has crashed a device.
     if (joined?.error !== null || joined.status?.cause === "never_logged_in") return
     await ended
