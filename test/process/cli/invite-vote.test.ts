@@ -39,8 +39,10 @@ test("a third computer gets a vote only with --vote", async () => {
   }
 
   expect(await link("laptop")).not.toContain("vote")
-  expect(await link("container")).toContain("add --vote")
-  expect(await link("studio", "--vote")).toContain("needs all voting devices")
+  const direct = await link("container")
+  expect(direct).toContain("add --vote")
+  expect(direct).not.toContain("write access")
+  expect(await link("studio", "--vote")).toMatch(/needs all voting devices[^]*write access/)
 
   const members = (await one.json("devices")).value["members"] as unknown as MemberStatus[]
   const voters = members.filter(({ role }) => role === "voter").map(({ name }) => name)
