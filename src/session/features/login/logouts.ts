@@ -36,9 +36,15 @@ export interface LogoutsParts {
 export class Logouts {
   readonly #parts: LogoutsParts
   readonly #open = new Set<(ending: Ending) => void>()
+  #loginsBegun = 0
 
   constructor(parts: LogoutsParts) {
     this.#parts = parts
+  }
+
+  /** A repeated logout can share the first one's result only while this stays the same. */
+  get loginsBegun(): number {
+    return this.#loginsBegun
   }
 
   /** Returns the same coordinator, whose logouts first cancel the logins in progress. */
@@ -59,6 +65,7 @@ export class Logouts {
   /** Runs a login that begins now. */
   async during<T>(login: (watch: LogoutWatch) => Promise<T>): Promise<T> {
     const { clock, coordinator, logoutMark } = this.#parts
+    this.#loginsBegun += 1
     const ended = new AbortController()
     const mark = logoutMark?.read()
     const endings = new Set<Ending>()

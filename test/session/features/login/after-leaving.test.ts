@@ -117,3 +117,13 @@ test("a device that another one has removed logs in only after it has left too",
 
   expect(laptop.status()).toMatchObject({ stage: "ready", epoch: 1 })
 })
+
+test("a repeated revocation cancels a login that began during the first", async () => {
+  const { asUser, desk } = await paired()
+
+  const first = desk.logout({ revoke: true })
+  const loggingIn = desk.login(asUser).catch((error: unknown) => error)
+  await Promise.all([first, desk.logout({ revoke: true })])
+
+  expect(await loggingIn).toMatchObject({ code: "DECLINED" })
+})

@@ -137,19 +137,22 @@ test.for([
   },
 )
 
-test("a logout cancels a login that waits for the last device's sign-out", async () => {
-  const { as, profile, session, tokens } = await lastDevice("single")
-  addGatewayClient(profile)
-  const given = await as.mint()
-  const signingOut = session.signOut()
-  await soon(() => expect(session.status().stage).toBe("relogin"))
-  const loggingIn = session.login(given).catch((error: unknown) => error)
-  await setImmediate()
+test.for(["logout", "signOut"] as const)(
+  "%s() cancels a login that waits for the last device's sign-out",
+  async (ending) => {
+    const { as, profile, session, tokens } = await lastDevice("single")
+    addGatewayClient(profile)
+    const given = await as.mint()
+    const signingOut = session.signOut()
+    await soon(() => expect(session.status().stage).toBe("relogin"))
+    const loggingIn = session.login(given).catch((error: unknown) => error)
+    await setImmediate()
 
-  await Promise.all([session.logout(), signingOut, loggingIn])
+    await Promise.all([session[ending](), signingOut, loggingIn])
 
-  expect(await tokens()).toEqual([])
-})
+    expect(await tokens()).toEqual([])
+  },
+)
 
 test("the sign-out of a computer that was never linked names no other devices", async () => {
   const { session } = await lastDevice("single")
