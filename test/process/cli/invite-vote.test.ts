@@ -48,6 +48,10 @@ test("a third computer gets a vote only with --vote", async () => {
   const voters = members.filter(({ role }) => role === "voter").map(({ name }) => name)
   expect(voters).toEqual(expect.arrayContaining(["laptop", "studio", "storage"]))
   expect(members.find(({ name }) => name === "container")?.role).toBe("learner")
+
+  const container = ["--profile", join(one.directory, "container")]
+  const fromLearner = one.start("invite", "--vote", ...container)
+  await fromLearner.printsNote(/other machines can't reach/)
 })
 
 test("--vote holds for the ticket beside a code", async () => {
@@ -63,6 +67,14 @@ test("--vote holds for the ticket beside a code", async () => {
 
   const members = (await one.json("devices")).value["members"] as unknown as MemberStatus[]
   expect(members.find(({ name }) => name === "studio")?.role).toBe("voter")
+})
+
+test("`invite --dial` names the port beside the storage", async () => {
+  const { one } = await runningDesk()
+
+  await one
+    .start("invite", "--dial", "127.0.0.1:1")
+    .printsNote(/write access to .*, or an open TCP port 1/)
 })
 
 test("`invite` and `status` say if the ticket's storage fails", async () => {
