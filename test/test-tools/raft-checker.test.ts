@@ -104,6 +104,20 @@ describe("the simulator's Raft checker", () => {
     expect(leads(0, 1, 2)).toBe(null)
   })
 
+  test("the simulator's Raft checker accepts a commit once the first of two removed voters has lost its vote", () => {
+    const { write, leads, members } = withChecker()
+    const config = { voters: [...IDS, "d"], learners: [] }
+    const append = [{ type: "config", index: 1, term: 1, config } as const]
+    for (const at of [0, 1, 2]) write(at, { hard: hard(1), append })
+    for (const at of [0, 1]) write(at, { append: [entry(2, 1)] })
+    write(0, { append: [entry(3, 1)] })
+    const left = ["a", "c"].map((id) => ({ id, role: "voter" }))
+    Object.assign(members[0]!, { coordinator: { status: () => ({ members: left }) } })
+
+    expect(leads(0, 1, 2)).toBe(null)
+    expect(leads(0, 1, 3)).toContain("only 1 of 4 voters")
+  })
+
   test("the simulator's Raft checker reports a leader that lacks a committed entry, and a member that deletes one", () => {
     const { write, leads } = withChecker()
     for (const at of [0, 1]) write(at, { hard: hard(1), append: [entry(1, 1)] })
