@@ -174,6 +174,35 @@ test.each([false, true])(
   },
 )
 
+test.for(["multi-use", "strict"] as const)(
+  "a moved backup doesn't harden itself against members that joined at level 1 (%s)",
+  async (type) => {
+    const cluster = await Scenario.loggedIn({
+      members: 1,
+      learners: 1,
+      hasAbsentFounder: true,
+      policy: { type },
+    })
+    const first = cluster.member(0)
+    await cluster.runFor(MINUTE_MS)
+    const backup = first.disk.image()
+    const later = [await cluster.admit(0), await cluster.admit(0)].map((at) => cluster.member(at))
+    await cluster.remove(first, cluster.member(1))
+    await cluster.runFor(MINUTE_MS)
+    await cluster.refresh(first)
+    await cluster.runFor(MINUTE_MS)
+    for (const one of [cluster.member(1), ...later]) one.crashMachine()
+
+    first.restore(backup, false, true)
+    first.start(false, (options) => ({ ...options, delaysHardening: () => false }))
+    await cluster.runFor(2 * MINUTE_MS)
+    for (const one of later) one.start()
+    await cluster.runFor(5 * MINUTE_MS)
+
+    expect(cluster.status(0)).toMatchObject({ stage: "ready", generation: 3 })
+  },
+)
+
 test("a moved device at a tolerant server listens for forgotten devices for a week", async () => {
   const cluster = await Scenario.loggedIn({ members: 1, policy: { type: "multi-use" } })
   const member = cluster.member(0)

@@ -238,9 +238,9 @@ class Simulation implements World, ProfileWorld {
       hasStandby: () => this.#options.hasStandby?.(profile) ?? false,
       standbyHooks: () => this.#options.standbyHooks?.(profile),
       extend: (options) => ({
-        ...(this.storage?.extend(profile, options) ?? options),
         delaysHardening: (members) =>
           members.some(({ id }) => publicKeyFromMemberId(id) === this.absentFounder),
+        ...(this.storage?.extend(profile, options) ?? options),
       }),
     })
     return profile
