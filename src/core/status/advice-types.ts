@@ -67,6 +67,7 @@ export interface AdviceStatus extends StageStatus {
   readonly members: readonly AdviceMember[]
   readonly epoch?: Epoch | undefined
   readonly wasLinked?: boolean | undefined
+  readonly storageWitnessEndorsed?: boolean | undefined
   readonly formerId?: MemberId | undefined
   readonly unendedSince?: number | undefined
   readonly quorum?: boolean | undefined

@@ -177,8 +177,10 @@ function precautionsWithStorage(
   const isHarmless =
     isThird && ["not_configured", "unreadable"].includes(status.storageWitness ?? "")
   const problem = isHarmless ? null : storageProblemOf(status)
-  // With weighted votes, the object proves its writer to every device.
-  const isWeighted = status.members.some(({ votes }) => votes !== undefined)
+  // From the first weighted votes on, the object proves its writer to every device.
+  const isEndorsed =
+    status.storageWitnessEndorsed === true ||
+    status.members.some(({ votes }) => votes !== undefined)
   const peers = otherDevices(status).filter(isFull)
   const replaced = replacedDevices(status)
   const voters = peers.filter((one) => isVoter(one) && !replaced.includes(one))
@@ -208,7 +210,7 @@ function precautionsWithStorage(
       { type: "stay-near", devices: namesOf(voters), allowsStandby },
     ],
     [
-      strangers.length > 0 && !isWeighted,
+      strangers.length > 0 && !isEndorsed,
       { type: "meet", devices: namesOf(strangers), ...(isPair && { isPair }) },
     ],
   ]
