@@ -73,6 +73,8 @@ async function tryAlone(user: User, computer: Computer): Promise<Trial> {
 
 /** No computer has a login to share, so the user presses the first button that needs no ticket. */
 async function restoreLogin(user: User, trials: readonly Trial[]): Promise<void> {
+  // An application that has just started doesn't offer its buttons yet.
+  await user.around.runFor(LOOK_MS)
   for (const { buttons, computer } of trials) {
     const button = buttons.find(({ type }) => type !== "join")
     if (button === undefined) continue
@@ -90,9 +92,11 @@ async function attach(user: User, base: Trial, { buttons, computer, id }: Trial)
     return
   }
   const outcome = await user.link(base.computer, computer)
+  if (outcome.type !== "failed") return
+  const signOut = outcome.shown.actions.find(({ type }) => type === "sign-out")
+  if (signOut !== undefined) await user.press(computer, signOut)
   // This is the only text that advises a command instead of a button.
-  const { has_login: leaveFirst } = stageTexts().actions
-  if (outcome.type !== "failed" || outcome.shown.action !== leaveFirst) return
-  await user.signOut(computer)
+  else if (outcome.shown.action === stageTexts().actions.has_login) await user.signOut(computer)
+  else return
   await user.link(base.computer, computer)
 }

@@ -25,7 +25,7 @@ import type { Surroundings } from "./surroundings.ts"
 /** Ends a sequence. */
 export class Violation extends Error {}
 
-const BLAMES_NETWORK = /firewall|VPN|(?:one|same) network/
+const BLAMES_NETWORK = /firewall|VPN|(?:one|same) network|until it has met/
 const RISKS_LOGIN = /log in again|new login|lose the login/
 
 /** What the story knows of a computer, also while its application is closed. */

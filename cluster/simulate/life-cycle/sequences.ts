@@ -57,6 +57,10 @@ export const KEY_SEQUENCES: Readonly<Record<string, string>> = {
   "the last computer of a pair warns after its sign-out":
     "one grant, m0 signs out, m1 signs out, m0 logs in as ada, m1 logs in as ada",
   "a removal on a computer that is shut out names the storage": "m0 removes m1, m1 removes m0",
+  "two computers that a third has left aren't told to meet":
+    "three computers, m0 signs out, m2 refreshes",
+  "a login waits for the election at a slow storage":
+    "three computers, m1 signs out, the storage slows down, m2 logs out, m0 logs in as ada",
 }
 
 const OWN_STEPS = [
