@@ -61,6 +61,8 @@ export const KEY_SEQUENCES: Readonly<Record<string, string>> = {
     "three computers, m0 signs out, m2 refreshes",
   "a login waits for the election at a slow storage":
     "three computers, m1 signs out, the storage slows down, m2 logs out, m0 logs in as ada",
+  "a sign-out doesn't hide that the storage has shut its computer out":
+    "three computers, m2 removes m0, m2 logs out and revokes",
 }
 
 const OWN_STEPS = [
