@@ -72,9 +72,9 @@ test("--vote holds for the ticket beside a code", async () => {
 test("`invite --dial` names the port beside the storage", async () => {
   const { one } = await runningDesk()
 
-  await one
-    .start("invite", "--dial", "127.0.0.1:1")
-    .printsNote(/write access to .*, or an open TCP port 1/)
+  const inviting = one.start("invite", "--dial", "127.0.0.1:1")
+
+  expect(await inviting.printsNote(/write access to \S+, or (.*)\n/)).toBe("an open TCP port 1")
 })
 
 test("`invite` and `status` say if the ticket's storage fails", async () => {
