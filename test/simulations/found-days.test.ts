@@ -23,6 +23,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "seed 5176, m0 follows the advice, m0 logs in, m1 restarts, m1 shuts down, m0 logs in, the storage is back, m0 meets a CDN's challenge, m1 follows the advice, five minutes pass, the storage is back, m1 needs a token",
   "a device that wakes without its storage doesn't give up on a refresh that has ended":
     "fast storage, m0 meets a 502, m1 needs a token, all sleep for three months, m0 loses a replaceable peer, m1 logs in after a denial by the storage",
+  "an idle holder's refresh stays in doubt while its first resend can't connect":
+    "seed 97403450, fast storage, undeclared policy, clocks count sleep, revokes previous, revokes families, HEAD works, five minutes pass, m1 meets a lost request, m1 is reinstalled, m1 comes home, m0 wakes after two hours, m1 waits through 100 s without the server",
   "a rejection from months ago isn't shown after a boot":
     "m1 needs a token at once, m1 is killed during a refresh, m0 meets invalid_dpop_proof, two months pass, m1 loses power",
   "a Retry-After from months ago fails no caller after a boot":

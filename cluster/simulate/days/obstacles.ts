@@ -158,9 +158,13 @@ export class Obstacles {
     if (failure === null) this.#withoutTime.delete(device)
   }
 
-  /** True if the last request was a resend, and this cause names its response. */
+  /** True if this cause names the response to a resend, or a doubt whose resend can't connect. */
   isResendCause(cause: string | null): boolean {
-    return this.#request?.isResend === true && this.#request.failure?.resendCause === cause
+    const request = this.#request
+    if (request === null) return false
+    const isRefused = this.#facts.serverFailure()?.route?.refused !== undefined
+    if (isRefused && cause === "in_doubt" && this.#isInDoubt(request)) return true
+    return request.isResend && request.failure?.resendCause === cause
   }
 
   #failureOf(refreshToken: string): ServerFailure | null {
