@@ -118,6 +118,15 @@ describe("the simulator's Raft checker", () => {
     expect(leads(0, 1, 3)).toContain("only 1 of 4 voters")
   })
 
+  test("the simulator's Raft checker takes no voter for removed if the leader has no status", () => {
+    const { write, leads } = withChecker()
+    const config = { voters: [...IDS, "d"], learners: [] }
+    const append = [{ type: "config", index: 1, term: 1, config } as const]
+    for (const at of [0, 1]) write(at, { hard: hard(1), append })
+
+    expect(leads(0, 1, 1)).toContain("only 2 of 4 voters")
+  })
+
   test("the simulator's Raft checker reports a leader that lacks a committed entry, and a member that deletes one", () => {
     const { write, leads } = withChecker()
     for (const at of [0, 1]) write(at, { hard: hard(1), append: [entry(1, 1)] })
