@@ -107,6 +107,14 @@ test("a simulated application keeps a valid token when its wall clock is set", a
   expect(violations).toEqual([])
 })
 
+test("a holder keeps resending after a power failure that follows its worker's death at the claim", async () => {
+  // The worker dies between the write and the sync, and the first resend gets no response.
+  const steps = [122, 123, 124, 140, 146, 154, 310]
+  const { violations } = await runSeed(97_404_119, undefined, undefined, steps)
+
+  expect(violations).toEqual([])
+})
+
 test("a removal lets a cluster harden itself even if its write was reported as failed", async () => {
   // In this step the voter's disk fails once, at the entry that removes the absent founder.
   const { violations } = await runSeed(732_000_325, undefined, await mixedReleases(), [18])

@@ -134,6 +134,17 @@ test("a crash of the simulated machine loses unsynced writes, unless a later pro
   ])
 })
 
+test("an unsynced claim that another process has tried to void survives a crash of the machine", () => {
+  const disk = memoryDisk()
+  disk.plan(1, { type: "unsynced" })
+  thrownBy(() => disk.openJournal().claim(KEY))
+
+  expect(disk.openJournal().void(KEY)).toBe(false)
+  disk.crash()
+
+  expect(disk.openJournal().read(KEY)).toEqual({ type: "sending" })
+})
+
 test("a full simulated disk rejects every write until there is room again, and loses nothing", () => {
   const { disk, storage } = bootedDisk()
   disk.fill(true)

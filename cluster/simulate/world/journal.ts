@@ -58,8 +58,9 @@ export function memoryJournalOn(disk: DiskPort, handle: Handle): Journal {
       put(key, { type: "answered", sealed })
     },
     void: (key) => {
-      disk.check(handle)
-      return rowOf(key) === undefined && put(key, { type: "void" })
+      if (rowOf(key) === undefined) return put(key, { type: "void" })
+      disk.sync(handle)
+      return false
     },
     answered: () => {
       disk.check(handle)

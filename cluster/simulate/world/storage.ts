@@ -175,6 +175,11 @@ class Disk implements MemoryDisk, DiskPort {
     if (handle.failure !== null) throw handle.failure
   }
 
+  sync(handle: Handle): void {
+    this.check(handle)
+    this.#sync(handle.file)
+  }
+
   operate(handle: Handle, operation: DiskOperation): void {
     this.check(handle)
     // Checked before the fault happens, because a rejected write isn't an operation of the disk.

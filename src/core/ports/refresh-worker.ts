@@ -206,7 +206,7 @@ export interface Journal extends AttemptClaims {
   answer(key: AttemptKey, sealed: Uint8Array): void
   /**
    * Blocks the attempt by inserting a `void` row. Returns false if there is a row already, which
-   * the caller then reads.
+   * the caller then reads. That row is durable afterwards, even if its writer died before the sync.
    */
   void(key: AttemptKey): boolean
   /**
