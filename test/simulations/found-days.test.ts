@@ -25,6 +25,8 @@ const DAYS: Readonly<Record<string, string>> = {
     "fast storage, m0 meets a 502, m1 needs a token, all sleep for three months, m0 loses a replaceable peer, m1 logs in after a denial by the storage",
   "an idle holder's refresh stays in doubt while its first resend can't connect":
     "seed 97403450, fast storage, undeclared policy, clocks count sleep, revokes previous, revokes families, HEAD works, five minutes pass, m1 meets a lost request, m1 is reinstalled, m1 comes home, m0 wakes after two hours, m1 waits through 100 s without the server",
+  "a device isn't removed just as it takes the lock for a retry":
+    "seed 97404146, undeclared policy, one grant, the provider ends the grant, m0 follows the advice, m0 waits through 15 s without the server, m1 asks before and after a sleep, m1 revokes and meets a lost request, m1 follows the advice, m1 loses power before the response, m1 follows the advice, m0 comes home, m1 follows the advice, m0 has its token rejected, m0 follows the advice, m1 meets unauthorized_client, the storage fails, m1 comes home, m1 is reinstalled, m0 is killed before it commits a token, m0 follows the advice, m1 removes the other",
   "a rejection from months ago isn't shown after a boot":
     "m1 needs a token at once, m1 is killed during a refresh, m0 meets invalid_dpop_proof, two months pass, m1 loses power",
   "a Retry-After from months ago fails no caller after a boot":

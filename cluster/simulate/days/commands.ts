@@ -21,6 +21,8 @@ import type { ServerFailure } from "./server-failures.ts"
 export const TAKEOVER_MS = 300_000
 /** A failed revocation is repeated within this time. */
 const REVOCATION_RETRY_MS = 120_000
+/** A device that takes the refresh lock sends its request within this time. */
+const LOCK_TO_REQUEST_MS = 1_000
 
 interface Outcome<T> {
   readonly value?: T
@@ -38,6 +40,7 @@ export async function give<T>(
 ): Promise<Outcome<T>> {
   const { calls, home, statuses } = day
   const judge = calls.commandGiven(device.name, command, expected)
+  const startMs = home.nowMs
   statuses.busy(device.name)
   let outcome: Outcome<T> | undefined
   const ended = run().then(
@@ -52,8 +55,17 @@ export async function give<T>(
   day.note?.(`${command} on ${device.name}: ${outcome.code ?? "success"}`)
   day.count("commands")
   if (outcome.code !== null) day.count("excused commands")
-  day.report(judge(outcome.code))
+  const wrong = judge(outcome.code)
+  const isRefusedRightly =
+    wrong !== null && outcome.code === "HOLDS_TURN" && (await hasRefreshedSince(day, startMs))
+  day.report(isRefusedRightly ? null : wrong)
   return outcome
+}
+
+/** A device that has only just taken the refresh lock gets a moment to send its request. */
+async function hasRefreshedSince(day: OrdinaryDay, startMs: number): Promise<boolean> {
+  await day.home.runFor(LOCK_TO_REQUEST_MS)
+  return day.provider.attemptAtMs >= startMs
 }
 
 const LOGIN: LoginOptions = { way: "device", progress: () => {} }
