@@ -40,32 +40,24 @@ export async function give<T>(
 ): Promise<Outcome<T>> {
   const { calls, home, statuses } = day
   const judge = calls.commandGiven(device.name, command, expected)
-  const startMs = home.nowMs
   statuses.busy(device.name)
   let outcome: Outcome<T> | undefined
   const ended = run().then(
     (value) => (outcome = { value, code: null }),
     (error: unknown) => (outcome = { code: codeOf(error) }),
   )
-  const patience = new Promise<void>((end) =>
-    home.world.scheduler.schedule(home.nowMs + 2 * COMMAND_MS, end),
-  )
-  await home.finish(Promise.race([ended, patience]))
+  await home.finish(Promise.race([ended, wait(day, 2 * COMMAND_MS)]))
   outcome ??= { code: "no result" }
   day.note?.(`${command} on ${device.name}: ${outcome.code ?? "success"}`)
   day.count("commands")
   if (outcome.code !== null) day.count("excused commands")
-  const wrong = judge(outcome.code)
-  const isRefusedRightly =
-    wrong !== null && outcome.code === "HOLDS_TURN" && (await hasRefreshedSince(day, startMs))
-  day.report(isRefusedRightly ? null : wrong)
+  day.report(judge(outcome.code))
   return outcome
 }
 
-/** A device that has only just taken the refresh lock gets a moment to send its request. */
-async function hasRefreshedSince(day: OrdinaryDay, startMs: number): Promise<boolean> {
-  await day.home.runFor(LOCK_TO_REQUEST_MS)
-  return day.provider.attemptAtMs >= startMs
+/** Unlike `runFor`, this doesn't drive the world, so it can be awaited inside a command. */
+function wait({ home }: OrdinaryDay, ms: number): Promise<void> {
+  return new Promise((end) => home.world.scheduler.schedule(home.nowMs + ms, end))
 }
 
 const LOGIN: LoginOptions = { way: "device", progress: () => {} }
@@ -203,20 +195,32 @@ export async function takeOverIfSafe(
 
 /** `device` removes `other`, or leaves if that is itself. */
 export async function remove(day: OrdinaryDay, device: Device, other: Device): Promise<void> {
-  const { around, calls } = day
+  const { around, calls, home } = day
   const { session } = device.application
   const isLast = around.devices.filter((one) => around.isMember(one)).length === 1
   if (isLast || !around.isMember(other)) return
   // Without a quorum, the user can't choose a device whose admission this one has missed.
   const isListed = day.screenOf(device).status.members.some(({ id }) => id === other.member.id)
   if (!isListed && !around.hasQuorum(device)) return
-  const run = (): Promise<unknown> => {
+  const startMs = home.nowMs
+  const run = async (): Promise<unknown> => {
     around.dismiss(other)
-    return other === device ? session.leave() : session.removeMember(other.member.id)
+    try {
+      return await (other === device ? session.leave() : session.removeMember(other.member.id))
+    } catch (error) {
+      // `other` may have taken the refresh lock just now. Only its request shows that to the judge.
+      if (codeOf(error) === "HOLDS_TURN") await wait(day, LOCK_TO_REQUEST_MS)
+      throw error
+    }
   }
   const command = other === device ? "leave" : "removeMember"
-  const isRefused = command === "leave" && isLastVoter(day, device)
-  const { code } = await give(day, device, command, run, isRefused ? { LAST_VOTER: PROMPT_MS } : {})
+  const expected: Deadlines = {
+    LAST_VOTER: command === "leave" && isLastVoter(day, device) ? PROMPT_MS : -Infinity,
+    get HOLDS_TURN(): number {
+      return calls.obstacles.wasSentBy(other.name, startMs) ? PROMPT_MS : -Infinity
+    },
+  }
+  const { code } = await give(day, device, command, run, expected)
   if (code === null) calls.removed(other.name)
   // After `NO_QUORUM`, the command may still take effect.
   else if (code !== "NO_QUORUM") around.keep(other)

@@ -290,6 +290,10 @@ export class Obstacles {
     return this.#running.get(device) === this.#facts.nowMs()
   }
 
+  wasSentBy(device: string, sinceMs: number): boolean {
+    return this.#request?.device === device && this.#request.atMs >= sinceMs
+  }
+
   wasSentElsewhere(device: string, sinceMs: number): boolean {
     const request = this.#request
     return request !== null && request.device !== device && request.atMs > sinceMs
