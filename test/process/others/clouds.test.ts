@@ -46,11 +46,9 @@ function azureClient(session: Session, target: Api): () => Promise<number> {
     const request = createPipelineRequest({ url: target.url.replace("http:", "https:") })
     const { status } = await pipeline.sendRequest(
       {
-        sendRequest: (sent) => {
-          sent.url = target.url
-          sent.allowInsecureConnection = true
-          return http.sendRequest(sent)
-        },
+        // A copy, because the library answers no challenge once the request's origin has changed.
+        sendRequest: (sent) =>
+          http.sendRequest({ ...sent, url: target.url, allowInsecureConnection: true }),
       },
       request,
     )
