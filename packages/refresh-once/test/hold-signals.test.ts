@@ -7,7 +7,12 @@ test("on Windows there is no listener for SIGTERM, for which Deno 2.6 throws", a
   const forgetHolder = (): void =>
     void Reflect.deleteProperty(globalThis, Symbol.for("refresh-once.held-signals"))
   forgetHolder()
-  const count = vi.spyOn(process, "listenerCount").mockReturnValue(0)
+  // Only for signals: Node holds back Vitest's messages while it counts no listener for them.
+  const count = vi
+    .spyOn(process, "listenerCount")
+    .mockImplementation((event) =>
+      String(event).startsWith("SIG") ? 0 : process.listeners(event).length,
+    )
   const listen = vi.spyOn(process, "prependListener")
   onTestFinished(() => (forgetHolder(), count.mockRestore(), listen.mockRestore()))
   pretend("win32")

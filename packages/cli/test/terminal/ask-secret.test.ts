@@ -68,8 +68,11 @@ test.each([
 ] as const)("Ctrl-C at %s ends the command and does not count as a response", async (_, ask) => {
   const { stderr, stdin } = terminal()
   const controller = new AbortController()
-  const heard = (event: string): boolean => {
-    if (event === "SIGINT") controller.abort(new Error("interrupted"))
+  const passOn = process.emit.bind(process)
+  const heard = (event: string, ...args: unknown[]): boolean => {
+    // Vitest's messages are events of the process too, and it waits forever for a lost one.
+    if (event !== "SIGINT") return passOn(event, ...args)
+    controller.abort(new Error("interrupted"))
     return true
   }
   const emit = vi.spyOn(process, "emit").mockImplementation(heard as never)
